@@ -15,5 +15,6 @@ mod power;
 mod refusals;
 mod scheduling;
 mod snapshots;
+mod space;
 mod stop;
 mod tools;

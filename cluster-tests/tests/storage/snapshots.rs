@@ -1,10 +1,9 @@
-//! Snapshots: what a restart replays, and what the log keeps.
+//! Snapshots: what a restart replays.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster_tests::metrics::Scrape;
 use cluster_tests::node::serve;
 use cluster_tests::{Node, wait_for};
 use serde_json::Value;
@@ -31,13 +30,6 @@ fn restored(node: &Node) -> Value {
         .find(|line| line.contains("the state is restored"))
         .unwrap_or_else(|| panic!("{log}"));
     serde_json::from_str(line).unwrap()
-}
-
-fn size(dir: &Path) -> u64 {
-    super::tools::files(dir)
-        .iter()
-        .map(|(_, bytes)| bytes.len() as u64)
-        .sum()
 }
 
 #[test]
@@ -95,59 +87,4 @@ fn a_restart_replays_only_the_log_after_the_snapshot() {
     node.kill();
     let before = held(&dir.path().join("data"));
     assert_eq!(before.audited, load.acknowledged());
-}
-
-/// How much the log grows through 600 large writes, in percent of their size.
-fn growth() -> u64 {
-    let dir = tempfile::tempdir().unwrap();
-    let node = start(dir.path());
-    let client = node.client();
-    client
-        .body("POST", "/users", r#"{"username":"heavy","password":"p"}"#)
-        .is(201);
-    let value = "0123456789abcdef".repeat(240);
-    let properties: Vec<_> = (0..8)
-        .map(|i| format!(r#"{{"key":"k{i}","value":"{value}"}}"#))
-        .collect();
-    let body = format!(
-        r#"{{"username":"heavy","properties":[{}]}}"#,
-        properties.join(",")
-    );
-    // The file never shrinks, so the log must be purged before the next writes.
-    let caught_up = || {
-        let page = Scrape::of(&node.address);
-        let index = |what: &str| {
-            page.value(&format!("hearth_raft_{what}_index"))
-                .unwrap_or_default()
-        };
-        let (purged, applied) = (index("purged"), index("applied"));
-        if purged + (2 * ENTRIES) as f64 >= applied {
-            Ok(())
-        } else {
-            Err(format!("{purged} of {applied} are purged"))
-        }
-    };
-    let writes = |n: u64| {
-        for written in 1..=n {
-            client.body("PUT", "/users/heavy", &body).is(200);
-            if written % ENTRIES == 0 {
-                wait_for("the log to be purged", Duration::from_secs(60), caught_up);
-            }
-        }
-        size(&node.data().join("log"))
-    };
-    // 300 writes are three snapshots.
-    let (early, late) = (writes(300), writes(600));
-    assert!(node.stop().success());
-    let written = 600 * body.len() as u64;
-    eprintln!("{early} bytes after 300 writes, {late} after 600 more, which wrote {written}");
-    late.saturating_sub(early) * 100 / written
-}
-
-/// sled reuses only a part of the purged space. Without a purge the file would grow by more than
-/// the writes.
-#[test]
-fn the_space_of_purged_entries_is_reused() {
-    let growth = growth();
-    assert!(growth < 80, "{growth} hundredths");
 }

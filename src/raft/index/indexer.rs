@@ -114,6 +114,8 @@ impl ArchiveIndex {
             let (_, marks) = marks::split(stored)?;
             entries.extend(marks.into_iter().map(|mark| (mark, id)));
         }
+        // Neighbours find their place by the same way, which the processor still has in its cache.
+        entries.sort_unstable();
         self.with_store(|store| store.add(&entries, position))?;
         Ok(position)
     }

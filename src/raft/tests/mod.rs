@@ -4,6 +4,7 @@
 mod archive;
 mod backup;
 mod crash;
+mod defragmentation;
 mod full_log;
 mod install;
 mod model;

@@ -13,11 +13,11 @@ use super::stack;
 use crate::raft::log_store::CacheLimits;
 use crate::raft::storage::{Batch, LedgerReader, LogEngine, Op, Order, SledEngine, Space};
 
-const CACHE: u64 = 8 << 20;
+pub(super) const CACHE: u64 = 8 << 20;
 
 /// Copies the files of a store in use. `db` comes last: it may be newer than the files beside it,
 /// but not older.
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     let mut names: Vec<_> = fs::read_dir(from)
         .unwrap()
@@ -33,7 +33,7 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-fn put(space: Space, key: u64, value: impl Into<Bytes>) -> Op {
+pub(super) fn put(space: Space, key: u64, value: impl Into<Bytes>) -> Op {
     Op::Put {
         space,
         key,
@@ -41,7 +41,7 @@ fn put(space: Space, key: u64, value: impl Into<Bytes>) -> Op {
     }
 }
 
-fn write(engine: &mut SledEngine, ops: Vec<Op>) {
+pub(super) fn write(engine: &mut SledEngine, ops: Vec<Op>) {
     engine.write(Batch { ops }).unwrap();
 }
 
@@ -306,7 +306,7 @@ fn only_one_engine_uses_the_files_until_it_is_closed() {
     );
 }
 
-fn everything(reader: &dyn LedgerReader) -> Vec<(Space, u64, Bytes)> {
+pub(super) fn everything(reader: &dyn LedgerReader) -> Vec<(Space, u64, Bytes)> {
     let of = |space| {
         reader
             .range(space, 0..u64::MAX, Order::Ascending, usize::MAX)

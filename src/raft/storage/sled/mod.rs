@@ -10,6 +10,7 @@
 //! - *Detection of damage.* sled silently cuts off an end that it cannot read. [`DurableWatermark`]
 //!   counts the synced batches in a file of its own. A store that has fewer batches is refused.
 //! - *A safe start.* sled cannot open what a start on a full disk has left. [`mod@opening`] sees to it.
+//! - *A bounded file.* sled reuses too little of what is deleted. [`Defragmenter`] gives it back.
 //!
 //! ```text
 //! writer ── Batch ──▶ WriteSet ──▶ records of at most 4 KiB, then the CommitRecord ──▶ sled
@@ -18,9 +19,11 @@
 //! [`record`] describes the bytes of a record.
 
 mod commit_record;
+mod defragmenter;
 mod opening;
 mod reader;
 mod record;
+mod replacement;
 mod synced_db;
 mod watermark;
 mod write_set;
@@ -33,6 +36,7 @@ use std::sync::Arc;
 use arc_swap::ArcSwapOption;
 
 use self::commit_record::CommitRecord;
+use self::defragmenter::Defragmenter;
 use self::reader::SledReader;
 use self::synced_db::SyncedDb;
 use self::watermark::DurableWatermark;
@@ -48,6 +52,7 @@ pub struct SledEngine {
     watermark: DurableWatermark,
     /// That of the newest batch.
     commit: CommitRecord,
+    defragmenter: Defragmenter,
 }
 
 impl SledEngine {
@@ -96,18 +101,22 @@ impl SledEngine {
             db,
             watermark,
             commit,
+            defragmenter: Defragmenter::new(dir, cache_bytes),
         })
     }
 
-    /// Calls `hook` after each sync, with the length of all that sled has written so far.
+    /// Calls `hook` after each sync, with the length of all that sled has written so far. The file
+    /// is not replaced from now on.
     #[cfg(test)]
     pub fn on_sync(&mut self, hook: impl FnMut(i64) + Send + 'static) {
         self.db.on_sync = Some(Box::new(hook));
+        self.defragmenter.due_at = u64::MAX;
     }
 
     /// Writes the records of a batch, its commit record last.
     fn store(&mut self, changes: RecordChanges) -> io::Result<()> {
         let (commit_key, commit) = self.commit.encode()?;
+        let keys = self.defragmenter.is_running().then(|| changes.keys());
         match changes {
             // Cheaper than a batch of sled's, and as safe: nobody reads beyond the ends in the
             // commit record after a crash. The last key goes first, so that a concurrent reader
@@ -116,18 +125,34 @@ impl SledEngine {
                 for (key, record) in records.into_iter().rev() {
                     self.db.insert(&key, record)?;
                 }
-                self.db.insert(commit_key, commit)
+                self.db.insert(commit_key, commit)?;
             }
             RecordChanges::Update(mut records) => {
                 records.insert(commit_key.to_vec(), Some(commit));
-                self.db.apply(records)
+                self.db.apply(records)?;
             }
         }
+        if let Some(mut keys) = keys {
+            keys.push(commit_key.to_vec());
+            self.defragmenter.changed(keys);
+        }
+        Ok(())
+    }
+
+    /// Begins a copy if one is due, and goes on with one that is ready. Each write does this first.
+    pub fn defragment(&mut self) -> io::Result<()> {
+        let ready = self.defragmenter.poll(&self.db.db()?, self.db.length()?);
+        if let Some(replacement) = ready {
+            let (db, file) = replacement.install()?;
+            self.db.replace(db, file);
+        }
+        Ok(())
     }
 }
 
 impl LogEngine for SledEngine {
     fn write(&mut self, batch: Batch) -> io::Result<()> {
+        self.defragment()?;
         let db = self.db.db()?;
         let CommitRecord { meta, ends, .. } = &mut self.commit;
         let mut writes = WriteSet::new(&db, ends);
@@ -174,6 +199,7 @@ impl LogEngine for SledEngine {
         if self.db.db().is_err() {
             return;
         }
+        self.defragmenter.stop();
         if let Err(error) = self.watermark.sync() {
             tracing::warn!(%error, "cannot sync the log's watermark file");
         }

@@ -7,6 +7,8 @@ use std::fs::{self, File};
 use std::io;
 use std::path::Path;
 
+use super::replacement;
+
 /// What an open may write, besides the list of pages: the rest of one segment and a new one, and
 /// the first entries of the node.
 const ROOM: u64 = 4 << 20;
@@ -25,6 +27,7 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
     let mut length = 0;
     if has_store {
         delete_unfinished(dir)?;
+        replacement::settle(dir)?;
         // A killed process may have left it in the page cache alone. sled's list of pages, which is
         // durable at once, must not name pages that a power cut still can take.
         let file = File::open(dir.join("db"))?;
@@ -32,8 +35,7 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
         length = file.metadata()?.len();
     }
     let needed = ROOM + length / PAGES_PER_LIST;
-    let disk = rustix::fs::statvfs(dir)?;
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    let free = free_bytes(dir)?;
     if free < needed {
         return Err(io::Error::new(
             io::ErrorKind::StorageFull,
@@ -45,6 +47,12 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
         ));
     }
     Ok(())
+}
+
+/// The room that is left on the disk of `dir`.
+pub(super) fn free_bytes(dir: &Path) -> io::Result<u64> {
+    let disk = rustix::fs::statvfs(dir)?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
 /// sled takes an unfinished list for a damaged one. It never needs it: a complete one is renamed.

@@ -7,7 +7,7 @@
 //! sled write more than [`MAX_UNSYNCED`] between two syncs.
 
 use std::fs::File;
-use std::io;
+use std::io::{self, Seek, SeekFrom};
 use std::sync::Arc;
 
 use super::super::closed;
@@ -22,7 +22,7 @@ const MAX_UNSYNCED: usize = 512 * 1024;
 const WRITE_FACTOR: usize = 4;
 
 /// What a record takes besides its bytes.
-const RECORD_OVERHEAD: usize = 32;
+pub(super) const RECORD_OVERHEAD: usize = 32;
 
 /// How many bytes sled writes to delete a record. Measured: 2 to 5 KiB.
 const DELETE_COST: usize = 5 * 1024;
@@ -63,6 +63,20 @@ impl SyncedDb {
     /// How many bytes of records can be inserted before the next sync.
     pub fn room(&self) -> usize {
         MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_FACTOR
+    }
+
+    /// The length of the file.
+    pub fn length(&mut self) -> io::Result<u64> {
+        self.file.seek(SeekFrom::End(0))
+    }
+
+    /// Goes on with another file, in which everything is durable.
+    pub fn replace(&mut self, db: ::sled::Db, file: File) {
+        let db = self.db.swap(Some(Arc::new(db)));
+        let file = std::mem::replace(&mut self.file, file);
+        self.unsynced = 0;
+        // Whoever closes a large deleted file last waits for the disk. Without a thread it is we.
+        drop(std::thread::Builder::new().spawn(move || release(db, &file)));
     }
 
     /// Inserts a record. A power cut may keep it and lose the next one.
@@ -124,12 +138,16 @@ impl SyncedDb {
         Ok(())
     }
 
-    /// Closes sled and waits until the files are free. sled's threads hold them a little longer
-    /// than we do, and its file lock tells when they are done.
+    /// Closes sled and waits until the files are free.
     pub fn close(&self) -> io::Result<()> {
-        drop(self.db.swap(None));
-        self.file.lock().and_then(|()| self.file.unlock())
+        release(self.db.swap(None), &self.file)
     }
+}
+
+/// sled's threads hold its file a little longer than we do. Its lock tells when they are done.
+fn release(db: Option<Arc<::sled::Db>>, file: &File) -> io::Result<()> {
+    drop(db);
+    file.lock().and_then(|()| file.unlock())
 }
 
 fn insert_cost(record: &[u8]) -> usize {

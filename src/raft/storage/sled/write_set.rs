@@ -40,6 +40,15 @@ pub(super) enum RecordChanges {
     Update(BTreeMap<Vec<u8>, Option<Vec<u8>>>),
 }
 
+impl RecordChanges {
+    pub(super) fn keys(&self) -> Vec<Vec<u8>> {
+        match self {
+            Self::Append(records) => records.keys().cloned().collect(),
+            Self::Update(records) => records.keys().cloned().collect(),
+        }
+    }
+}
+
 impl<'a> WriteSet<'a> {
     pub(super) fn new(db: &'a ::sled::Db, ends: &'a mut Ends) -> Self {
         Self {

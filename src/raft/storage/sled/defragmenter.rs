@@ -1,0 +1,242 @@
+//! Keeps sled's file in proportion to its records.
+//!
+//! sled uses a segment of its file again only after it has moved all pages out of it. It moves too
+//! few of them, so a file with purges grows without end. Its own thread would move more, but it
+//! writes without the syncs that [`SyncedDb`](super::synced_db::SyncedDb) needs.
+//!
+//! So a thread measures the records whenever the file has grown by a third. If most of the file is
+//! unused, it copies them to a new file while the writer goes on. The writer adds its last changes
+//! to that [`Replacement`], and goes on with it.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::ops::Bound;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use sled::{Db, IVec};
+
+use super::failed;
+use super::opening::free_bytes;
+use super::replacement::{self, Replacement};
+use super::synced_db::RECORD_OVERHEAD;
+
+/// A smaller file is left alone.
+const MIN_LENGTH: u64 = 16 << 20;
+
+/// A file is replaced if it is longer than its records by this factor.
+const MAX_AMPLIFICATION: u64 = 3;
+
+/// A new file is expected to be longer than its records by this factor. Measured: 1.3, and up to
+/// 2.7 beside a writer at full speed.
+const NEW_AMPLIFICATION: u64 = 2;
+
+/// The room that a copy leaves on the disk for the writer. It looks after each step.
+const RESERVE: u64 = 16 << 20;
+
+/// How many records the thread copies before it looks at the writer's changes. It tries to leave
+/// no more than that to the writer.
+const STEP: usize = 256;
+
+/// How often the thread tries that.
+const MAX_CATCH_UPS: usize = 16;
+
+/// The thread gives up if it is behind the writer by so many records.
+const MAX_CHANGED: usize = 250_000;
+
+/// See the module.
+pub(super) struct Defragmenter {
+    dir: PathBuf,
+    cache_bytes: u64,
+    /// The length of the file at which its records are measured next.
+    pub due_at: u64,
+    running: Option<Running>,
+}
+
+struct Running {
+    task: Arc<Task>,
+    thread: JoinHandle<io::Result<Option<Replacement>>>,
+}
+
+impl Defragmenter {
+    pub fn new(dir: &Path, cache_bytes: u64) -> Self {
+        Self {
+            dir: dir.to_owned(),
+            cache_bytes,
+            due_at: MIN_LENGTH,
+            running: None,
+        }
+    }
+
+    /// Whether it must be told what has [changed](Self::changed).
+    pub fn is_running(&self) -> bool {
+        self.running.is_some()
+    }
+
+    /// Notes the keys of records, after they were written or deleted.
+    pub fn changed(&self, keys: Vec<Vec<u8>>) {
+        if let Some(running) = &self.running {
+            let mut changed = running.task.changed();
+            changed.take_if(|changed| changed.len() > MAX_CHANGED);
+            if let Some(changed) = &mut *changed {
+                changed.extend(keys);
+            }
+        }
+    }
+
+    /// Call it between two batches, with the length of the file. A result is durable and has all
+    /// records of `db`. It must be installed before the next batch.
+    ///
+    /// A failure does no harm to `db`, so it is only logged.
+    pub fn poll(&mut self, db: &Arc<Db>, length: u64) -> Option<Replacement> {
+        self.advance(db, length).unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot defragment the store; its file keeps growing");
+            self.due_at = length + length / 8;
+            self.delete_copy();
+            None
+        })
+    }
+
+    fn advance(&mut self, db: &Arc<Db>, length: u64) -> io::Result<Option<Replacement>> {
+        if self.running.is_none() && length >= self.due_at {
+            self.due_at = due_after(length);
+            self.start(db, length)?;
+        }
+        let Some(ended) = self.running.take_if(|running| running.thread.is_finished()) else {
+            return Ok(None);
+        };
+        let panicked = |_| io::Error::other("its thread has panicked");
+        let Some(copy) = ended.thread.join().map_err(panicked)?? else {
+            return Ok(None);
+        };
+        ended.task.catch_up(&copy)?;
+        let after = copy.length()?;
+        self.due_at = due_after(after);
+        tracing::info!(before = length, after, "the store is defragmented");
+        Ok(Some(copy))
+    }
+
+    fn start(&mut self, db: &Arc<Db>, length: u64) -> io::Result<()> {
+        let task = Arc::new(Task {
+            db: Arc::clone(db),
+            dir: self.dir.clone(),
+            changed: Mutex::new(Some(BTreeSet::new())),
+        });
+        let (shared, cache_bytes) = (Arc::clone(&task), self.cache_bytes);
+        let thread = thread::Builder::new()
+            .name("defragmenter".into())
+            .spawn(move || shared.run(length, cache_bytes))?;
+        self.running = Some(Running { task, thread });
+        Ok(())
+    }
+
+    /// Ends the thread after its step, and deletes what it has copied.
+    pub fn stop(&mut self) {
+        if let Some(running) = self.running.take() {
+            *running.task.changed() = None;
+            drop(running.thread.join());
+            self.delete_copy();
+        }
+    }
+
+    fn delete_copy(&self) {
+        if let Err(error) = replacement::delete_unfinished(&self.dir) {
+            tracing::warn!(%error, "cannot delete an unfinished copy of the store");
+        }
+    }
+}
+
+fn due_after(length: u64) -> u64 {
+    (length + length / 3).max(MIN_LENGTH)
+}
+
+/// What the thread and the writer share.
+struct Task {
+    db: Arc<Db>,
+    dir: PathBuf,
+    /// The keys of records that may differ in the copy. `None` ends the thread.
+    changed: Mutex<Option<BTreeSet<Vec<u8>>>>,
+}
+
+impl Task {
+    /// Copies the records, if a file of this length is too long for them.
+    fn run(&self, length: u64, cache_bytes: u64) -> io::Result<Option<Replacement>> {
+        let Some(used) = self.measure(length / MAX_AMPLIFICATION)? else {
+            return Ok(None);
+        };
+        self.need_room(used * NEW_AMPLIFICATION)?;
+        let copy = Replacement::create(&self.dir, cache_bytes)?;
+        let mut from = Bound::Unbounded;
+        while let Some(last) = self.copy_step(&copy, from)? {
+            self.need_room(0)?;
+            // Later steps read the other keys.
+            let changed = self.take_changed()?.into_iter();
+            self.copy_keys(&copy, changed.take_while(|key| **key <= *last))?;
+            from = Bound::Excluded(last);
+        }
+        for _ in 0..MAX_CATCH_UPS {
+            self.need_room(0)?;
+            self.catch_up(&copy)?;
+            if self.changed().as_ref().map_or(0, BTreeSet::len) <= STEP {
+                break;
+            }
+        }
+        Ok(Some(copy))
+    }
+
+    /// The bytes of all records, unless they are more than `limit`.
+    fn measure(&self, limit: u64) -> io::Result<Option<u64>> {
+        let mut used = 0;
+        for record in self.db.iter().values() {
+            used += (record.map_err(failed)?.len() + RECORD_OVERHEAD) as u64;
+            if used > limit {
+                return Ok(None);
+            }
+            // Nothing is copied yet.
+            self.take_changed()?;
+        }
+        Ok(Some(used))
+    }
+
+    /// Copies the next records, and returns the last key. Each step has an iterator of its own,
+    /// since one keeps a page as it has first seen it.
+    fn copy_step(&self, copy: &Replacement, from: Bound<IVec>) -> io::Result<Option<IVec>> {
+        let next = self.db.range((from, Bound::Unbounded)).take(STEP);
+        let records: Vec<_> = next.collect::<Result<_, _>>().map_err(failed)?;
+        copy.append(&records)?;
+        Ok(records.last().map(|(key, _)| key.clone()))
+    }
+
+    /// Copies what has changed, and makes the copy durable.
+    fn catch_up(&self, copy: &Replacement) -> io::Result<()> {
+        self.copy_keys(copy, self.take_changed()?.into_iter())?;
+        copy.sync()
+    }
+
+    fn copy_keys(
+        &self,
+        copy: &Replacement,
+        mut keys: impl Iterator<Item = Vec<u8>>,
+    ) -> io::Result<()> {
+        keys.try_for_each(|key| copy.set(&key, self.db.get(&key).map_err(failed)?))
+    }
+
+    fn need_room(&self, bytes: u64) -> io::Result<()> {
+        let (free, needed) = (free_bytes(&self.dir)? >> 20, (bytes + RESERVE) >> 20);
+        if free < needed {
+            let why = format!("the disk has {free} MiB free, but a copy needs {needed} MiB");
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        }
+        Ok(())
+    }
+
+    fn take_changed(&self) -> io::Result<BTreeSet<Vec<u8>>> {
+        let taken = self.changed().as_mut().map(std::mem::take);
+        taken.ok_or_else(|| io::Error::other("the copy does not keep up with the writes"))
+    }
+
+    fn changed(&self) -> MutexGuard<'_, Option<BTreeSet<Vec<u8>>>> {
+        self.changed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,125 @@
+//! A new file for sled, and how it takes the place of the old one whenever a crash comes.
+//!
+//! sled keeps a list of pages beside its file. The old list must never meet the new file, which
+//! needs none. Each step is durable before the next:
+//!
+//! | step | a start after a crash |
+//! | --- | --- |
+//! | the records are copied to `copy/db` | deletes the copy |
+//! | `copy/db` becomes `db.new` | deletes `db.new`, if there is a list |
+//! | the list is deleted | takes the last step |
+//! | `db.new` becomes `db` | finds a store like any other |
+//!
+//! Nothing is written from the second step on, so both files have all durable records.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use sled::{Db, IVec};
+
+use super::{failed, open_sled};
+
+const UNFINISHED: &str = "copy";
+const FINISHED: &str = "db.new";
+
+/// How the name of a list of pages begins.
+const PAGE_LIST: &str = "snap.";
+
+/// See the module.
+pub(super) struct Replacement {
+    /// The directory of the store.
+    dir: PathBuf,
+    db: Db,
+    file: File,
+}
+
+impl Replacement {
+    /// An empty one for the store in `dir`.
+    pub fn create(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
+        delete_unfinished(dir)?;
+        let copy = dir.join(UNFINISHED);
+        Ok(Self {
+            dir: dir.to_owned(),
+            db: open_sled(&copy, cache_bytes)?,
+            file: File::open(copy.join("db"))?,
+        })
+    }
+
+    /// Stores records whose keys follow all others.
+    ///
+    /// The keys go first, so that sled splits its pages while they are small. Otherwise it would
+    /// write each record three times.
+    pub fn append(&self, records: &[(IVec, IVec)]) -> io::Result<()> {
+        for (key, _) in records {
+            self.set(key, Some(IVec::default()))?;
+        }
+        for (key, record) in records {
+            self.set(key, Some(record.clone()))?;
+        }
+        Ok(())
+    }
+
+    /// Stores or deletes (`None`) a record.
+    pub fn set(&self, key: &[u8], record: Option<IVec>) -> io::Result<()> {
+        let before = match record {
+            Some(record) => self.db.insert(key, record),
+            None => self.db.remove(key),
+        };
+        before.map(drop).map_err(failed)
+    }
+
+    pub fn sync(&self) -> io::Result<()> {
+        self.db.flush().map_err(failed)?;
+        self.file.sync_data()
+    }
+
+    pub fn length(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len())
+    }
+
+    /// Puts the file, which must be synced, in the place of the old one. It stays open: sled would
+    /// need its path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
+    pub fn install(self) -> io::Result<(Db, File)> {
+        let dir = &self.dir;
+        fs::rename(dir.join(UNFINISHED).join("db"), dir.join(FINISHED))?;
+        File::open(dir)?.sync_all()?;
+        page_lists(dir)?.iter().try_for_each(fs::remove_file)?;
+        settle(dir)?;
+        Ok((self.db, self.file))
+    }
+}
+
+/// Completes or undoes a replacement in `dir`, as the module says.
+pub(super) fn settle(dir: &Path) -> io::Result<()> {
+    let (finished, names) = (dir.join(FINISHED), File::open(dir)?);
+    if finished.try_exists()? {
+        names.sync_all()?;
+        if page_lists(dir)?.is_empty() {
+            fs::rename(finished, dir.join("db"))?;
+        } else {
+            fs::remove_file(finished)?;
+        }
+    }
+    // Also at a start: a process may have been killed just before this line.
+    names.sync_all()?;
+    delete_unfinished(dir)
+}
+
+pub(super) fn delete_unfinished(dir: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(dir.join(UNFINISHED)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+fn page_lists(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut lists = Vec::new();
+    for file in fs::read_dir(dir)? {
+        let file = file?;
+        if file.file_name().to_string_lossy().starts_with(PAGE_LIST) {
+            lists.push(file.path());
+        }
+    }
+    Ok(lists)
+}

@@ -1,0 +1,181 @@
+//! sled's file is replaced while the store is written and read.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::Dice;
+use super::sled::{CACHE, copy, everything, put, write};
+use crate::raft::storage::{Batch, LogEngine, MemoryDisk, Op, SledEngine, Space};
+
+/// How many records of the archive are there from the beginning: several steps of a copy.
+const ARCHIVED: u64 = 1000;
+
+/// A store, and one in memory that gets the same batches.
+struct Store<'a> {
+    dir: &'a Path,
+    engine: SledEngine,
+    model: Box<dyn LogEngine>,
+    dice: Dice,
+    next: u64,
+}
+
+impl<'a> Store<'a> {
+    fn new(dir: &'a Path) -> Self {
+        let mut store = Self {
+            dir,
+            engine: SledEngine::open(dir, CACHE).unwrap(),
+            model: Box::new(MemoryDisk::new().open().unwrap()),
+            dice: Dice(1),
+            next: 0,
+        };
+        for key in 0..ARCHIVED {
+            store.write(vec![put(Space::Archive, key, key.to_string())]);
+        }
+        store
+    }
+
+    fn write(&mut self, ops: Vec<Op>) {
+        self.model.write(Batch { ops: ops.clone() }).unwrap();
+        write(&mut self.engine, ops);
+    }
+
+    /// Appends, purges, and changes records anywhere but the first of the archive.
+    fn write_until(&mut self, is_done: impl Fn() -> bool) {
+        while !is_done() {
+            let next = self.next;
+            assert!(next < 20_000, "it does not happen");
+            self.next += 1;
+            self.write(vec![
+                put(Space::Log, next, vec![1; 60_000]),
+                put(Space::Audit, next, next.to_string()),
+                put(Space::Changes, next, next.to_string()),
+            ]);
+            let [replaced, key] = [(); 2].map(|()| 1 + self.dice.roll(ARCHIVED));
+            let space = Space::Archive;
+            self.write(vec![
+                put(space, replaced, next.to_string()),
+                Op::Delete { space, key },
+                Op::DeleteRange {
+                    space: Space::Log,
+                    keys: 0..next / 30 * 30,
+                },
+                put(Space::Meta, 1, next.to_string()),
+            ]);
+        }
+    }
+
+    fn write_until_replaced(&mut self) {
+        let (dir, before) = (self.dir, file(self.dir).ino());
+        self.write_until(|| file(dir).ino() != before);
+    }
+
+    #[track_caller]
+    fn check(&self) {
+        assert!(everything(&*self.engine.reader()) == everything(&*self.model.reader()));
+    }
+
+    fn restart(&mut self) {
+        self.engine.close();
+        assert!(!self.dir.join("copy").exists());
+        self.engine = SledEngine::open(self.dir, CACHE).unwrap();
+    }
+}
+
+fn file(dir: &Path) -> fs::Metadata {
+    fs::metadata(dir.join("db")).unwrap()
+}
+
+#[test]
+fn a_new_file_has_all_that_was_written_while_it_was_made() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::new(dir.path());
+    for _ in 0..2 {
+        let reader = store.engine.reader();
+        std::thread::scope(|scope| {
+            let writer = scope.spawn(|| store.write_until_replaced());
+            while !writer.is_finished() {
+                assert_eq!(reader.get(Space::Archive, 0).unwrap().unwrap(), "0");
+                std::thread::sleep(Duration::from_micros(200));
+            }
+        });
+        store.check();
+        store.restart();
+        store.check();
+    }
+}
+
+/// The next batch would hide an old commit record.
+#[test]
+fn a_new_file_is_complete_before_the_next_batch() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::new(dir.path());
+    let copied = dir.path().join("copy/db");
+    store.write_until(|| fs::metadata(&copied).is_ok_and(|file| file.len() > 100_000));
+    store.write(vec![put(Space::Meta, 2, "last")]);
+    let since = Instant::now();
+    while copied.exists() {
+        assert!(since.elapsed() < Duration::from_secs(60));
+        std::thread::sleep(Duration::from_millis(1));
+        store.engine.defragment().unwrap();
+    }
+    store.restart();
+    store.check();
+}
+
+#[test]
+fn a_copy_that_fails_does_no_harm_and_is_tried_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::new(dir.path());
+    let obstacle = dir.path().join("copy");
+    fs::write(&obstacle, "no directory").unwrap();
+    store.write_until(|| file(dir.path()).len() > 20 << 20);
+    store.check();
+    fs::remove_file(&obstacle).unwrap();
+    store.write_until_replaced();
+    store.check();
+}
+
+#[test]
+fn a_store_that_is_closed_during_a_copy_leaves_none() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut store = Store::new(dir.path());
+    store.write_until(|| dir.path().join("copy").exists());
+    store.restart();
+    store.check();
+}
+
+#[test]
+fn a_start_completes_or_undoes_a_replacement() {
+    let root = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| {
+        let dir = root.path().join(name);
+        let open = || SledEngine::open(&dir, CACHE).unwrap();
+        write(&mut open(), vec![put(Space::Log, 1, name)]);
+        // sled writes its list of pages at a start.
+        drop(open());
+        dir
+    });
+    let steps = [
+        ("copy/db", true, "old"),
+        ("db.new", true, "old"),
+        ("db.new", false, "new"),
+        ("db", false, "new"),
+    ];
+    for (step, (place, has_list, expected)) in steps.into_iter().enumerate() {
+        let left = root.path().join(step.to_string());
+        copy(&old, &left);
+        fs::create_dir(left.join("copy")).unwrap();
+        fs::copy(new.join("db"), left.join(place)).unwrap();
+        for file in fs::read_dir(&left).unwrap().flatten() {
+            if !has_list && file.file_name().to_string_lossy().starts_with("snap.") {
+                fs::remove_file(file.path()).unwrap();
+            }
+        }
+        let engine = SledEngine::open(&left, CACHE).unwrap();
+        let found = engine.reader().get(Space::Log, 1).unwrap().unwrap();
+        assert_eq!(found, expected, "step {step}");
+        assert!(!left.join("copy").exists() && !left.join("db.new").exists());
+    }
+}
