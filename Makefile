@@ -79,13 +79,22 @@ build: ## Build the binaries that the tests start, and the tests
 # Tests write here that this machine cannot run, and why.
 export SKIPPED := $(TARGET)/skipped.txt
 
+# Only its processor time matters to the simulation. So it takes what the other tests leave.
+SIMULATION := hundreds_of_seeds
+
 test: ## Everything: format, lints, clients of others, unit tests, the API over HTTP
 	@mkdir -p $(TARGET) && : > $(SKIPPED)
-	@$(MAKE) --no-print-directory format clients unit
+	@$(MAKE) --no-print-directory format build $(CLIENTS)/.installed
+	@set -m; \
+	nice -n 19 $(CARGO) test $(PACKAGES) --lib -- $(SIMULATION) > $(TARGET)/simulation.txt 2>&1 < /dev/null & \
+	simulation=$$!; \
+	trap "kill -- -$$simulation 2>/dev/null || true" EXIT; \
+	$(MAKE) --no-print-directory clients unit WITHOUT=$(SIMULATION); \
+	wait $$simulation || { cat $(TARGET)/simulation.txt; exit 1; }
 	@[ ! -s $(SKIPPED) ] || { echo 'Skipped, for this machine lacks something:'; sort -u $(SKIPPED); }
 
 unit: build ## The Rust tests alone: units, properties, and the real binary from outside
-	$(RUN_TESTS) $(PACKAGES)
+	$(RUN_TESTS) $(PACKAGES) $(if $(WITHOUT),$(if $(NEXTEST),-E 'not test($(WITHOUT))',-- --skip $(WITHOUT)))
 
 clients: build $(CLIENTS)/.installed ## Drive a real server with clients that others wrote
 	HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -n auto --maxprocesses 4 --dist loadfile cluster-tests/clients
@@ -116,9 +125,9 @@ $(CLIENTS)/.installed: cluster-tests/clients/requirements.txt
 	$(CLIENTS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes --only-binary :all: --requirement $<
 	touch $@
 
-bench: ## Measure; prints a table
+bench: ## Measure; prints a table (BENCH names measures, such as "publish directory")
 	$(CARGO) build --profile dist $(PACKAGES) --bins
-	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench
+	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(BENCH)
 
 bench-cluster: ## Measure three nodes against etcd's three; prints a table
 	$(CARGO) build --profile dist $(PACKAGES) --bins
@@ -128,7 +137,7 @@ soak: build ## The tests that take too long for every day
 	$(RUN_TESTS) $(PACKAGES) $(if $(NEXTEST),--run-ignored only,-- --ignored)
 
 sim: ## Simulate a cluster from very many seeds (SEEDS)
-	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO) test $(PACKAGES) --lib -- --nocapture hundreds_of_seeds
+	HEARTH_SIM_SEEDS=$(or $(SEEDS),10000) $(CARGO) test $(PACKAGES) --lib -- --nocapture $(SIMULATION)
 
 power-cut: build ## Cut the power of loaded nodes again and again (root and loop devices)
 	$(CARGO) test $(PACKAGES) --test storage --test cluster -- --ignored --nocapture power_cuts
