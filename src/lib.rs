@@ -46,6 +46,9 @@ pub mod internals {
     pub mod config {
         pub use crate::config::Store;
     }
+    pub mod ldap {
+        pub use crate::ldap::{Connection, Security, Server, trusting};
+    }
     pub mod raft {
         pub use crate::raft::{StartMode, open};
     }

@@ -84,17 +84,14 @@ impl Connection {
         let tcp = connected.map_err(|_| LdapError::Silent)?;
         let tcp = tcp.map_err(LdapError::Connection)?;
         let peer = tcp.peer_addr().map_err(LdapError::Connection)?.ip();
-        if server.security == Security::StartTls {
-            let mut plain = Connection::new(Box::new(tcp), peer, server);
-            plain.start_tls().await?;
-            return plain.secure(server, tls).await;
-        }
         let _ = tcp.set_nodelay(true); // only slower without
-        let plain = Connection::new(Box::new(tcp), peer, server);
+        let mut plain = Connection::new(Box::new(tcp), peer, server);
         match server.security {
-            Security::Tls => plain.secure(server, tls).await,
-            _ => Ok(plain),
+            Security::Plain => return Ok(plain),
+            Security::StartTls => plain.start_tls().await?,
+            Security::Tls => {}
         }
+        plain.secure(server, tls).await
     }
 
     fn new(stream: Box<dyn Stream>, peer: IpAddr, server: &Server) -> Self {
