@@ -86,13 +86,29 @@ pub fn find(bytes: &[u8], text: &str) -> Option<usize> {
 impl Client {
     /// Logs in the user with this number, and gives the client a session.
     pub async fn log_in(server: &Server, number: usize) -> io::Result<Self> {
-        let mut client = Self::connect(server, number).await?;
+        Self::connect(server, number).await?.begin().await
+    }
+
+    /// The same with the password itself (RFC 4616), as people of a directory do.
+    pub async fn log_in_plain(server: &Server, number: usize) -> io::Result<Self> {
+        let mut client = Self::open(server, number).await?;
+        client.ask(&header(), "</stream:features>").await?;
+        let auth = format!(
+            "<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='PLAIN'>{}</auth>",
+            STANDARD.encode(format!("\0{}\0{PASSWORD}", user(number)))
+        );
+        client.ask(&auth, "<success").await?;
+        client.ask(&header(), "</stream:features>").await?;
+        client.begin().await
+    }
+
+    async fn begin(mut self) -> io::Result<Self> {
         let bind = "<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>";
-        client.ask(bind, "</iq>").await?;
+        self.ask(bind, "</iq>").await?;
         // The server sends a client its own presence. From then on, it also gets what is not
         // archived.
-        client.ask("<presence/>", "/>").await?;
-        Ok(client)
+        self.ask("<presence/>", "/>").await?;
+        Ok(self)
     }
 
     /// Opens a connection for the user with this number, from one of some loopback addresses.

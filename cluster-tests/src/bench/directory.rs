@@ -1,137 +1,158 @@
-//! Takes over the people of a large company from OpenLDAP, and looks again when nothing has changed.
+//! Takes over the people of a large company from OpenLDAP, looks again when nothing has changed, and
+//! logs them in.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::net::TcpStream;
+use std::ops::Range;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use hearth::internals::ldap::{self, Connection, Security};
+use tokio::task::JoinSet;
+
 use super::Plan;
+use super::slapd::{self, Slapd};
+use super::stats::{Slice, Summary};
 use super::table::{Table, Target};
 use super::usage::Usage;
-use crate::cluster::{free_address, wait_for};
+use super::xmpp::{Measured, runtime};
 use crate::node::Node;
-use crate::rest::Client;
+use crate::xmpp::{Client, PASSWORD};
 
 /// The most people of a company.
 const PEOPLE: usize = 100_000;
-const BASE: &str = "dc=example,dc=org";
-const SLAPD: &str = "/usr/sbin/slapd";
+/// How the directory hashes passwords: in the cheapest way that it has, and in the safest.
+const SCHEMES: [&str; 2] = ["SSHA", "ARGON2"];
+/// How many people log in at once, and how many in one turn.
+const LOADS: [(usize, usize); 2] = [(1, 32), (64, 384)];
 const PATIENCE: Duration = Duration::from_secs(600);
 
 /// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
-    if !Path::new(SLAPD).exists() {
+    if !Path::new(slapd::PROGRAM).exists() {
         return table.note("directory", "left out: slapd is not here");
     }
-    let people = plan.many.min(PEOPLE);
-    let room = super::room();
-    let slapd = Slapd::start(room.path(), people).expect("slapd");
-    let node = Node::start();
-    let client = node.client().json().patience(PATIENCE);
-    let (host, port) = slapd.address.split_once(':').expect("a port");
+    let logging_in = LOADS.iter().map(|(_, turn)| turn * plan.rounds).sum();
+    let people = plan.many.min(PEOPLE).max(logging_in);
+    for scheme in SCHEMES {
+        let room = super::room();
+        let slapd = Slapd::start(room.path(), people, scheme).expect("slapd");
+        let node = node_of(&slapd);
+        let what = format!("directory with {scheme}");
+        renewals(&node, people, &what, table);
+        runtime().block_on(logins(plan, &node, &slapd, &what, table));
+    }
+}
+
+fn node_of(slapd: &Slapd) -> Node {
+    let trusted = slapd.certificate.display();
+    let node = Node::configured(&format!("[directory]\nca = '{trusted}'\n"));
     for (key, value) in [
-        ("ldap.port", port),
+        ("ldap.port", slapd.port.to_string().as_str()),
         ("ldap.sslEnabled", "false"),
-        ("ldap.baseDN", BASE),
-        ("ldap.adminDN", "cn=reader,dc=example,dc=org"),
-        ("ldap.adminPassword", "secret"),
-        ("ldap.host", host),
+        ("ldap.startTlsEnabled", "true"),
+        ("ldap.baseDN", slapd::BASE),
+        ("ldap.adminDN", slapd::READER),
+        ("ldap.adminPassword", PASSWORD),
+        ("ldap.host", slapd::HOST),
     ] {
         let property = format!(r#"{{"key":"{key}","value":"{value}"}}"#);
-        client.body("POST", "/system/properties", &property).is(201);
+        let answer = node.client().body("POST", "/system/properties", &property);
+        answer.is(201);
     }
-    let time = renew(&client, people);
-    let what = format!("directory: {people} people taken over");
-    table.figure(&what, time, " s", Target::AtMost(120.0));
+    node
+}
+
+fn renewals(node: &Node, people: usize, directory: &str, table: &mut Table) {
+    let client = node.client().json().patience(PATIENCE);
+    let renew = || {
+        let begun = Instant::now();
+        let answer = client.absolute("POST", "/hearth/v1/directory/renewal", None);
+        assert_eq!(answer.value()["people"], people, "{}", answer.text());
+        begun.elapsed().as_secs_f64()
+    };
+    let mut row = |what: &str, seconds, target| {
+        table.figure(&format!("{directory}: {what}"), seconds, " s", target);
+    };
+    let what = format!("{people} people taken over");
+    row(&what, renew(), Target::AtMost(120.0));
     let before = Usage::of(node.pid());
-    let time = renew(&client, people);
-    let used = Usage::of(node.pid()) - before;
-    table.figure(
-        "directory: a renewal without changes",
-        time,
-        " s",
-        Target::None,
-    );
-    #[allow(clippy::cast_precision_loss)]
-    let cpu = used.cpu as f64 / 1e6;
-    table.figure(
-        "directory: its processor time",
-        cpu,
-        " s",
-        Target::AtMost(10.0),
-    );
+    row("a renewal without changes", renew(), Target::None);
+    let used = (Usage::of(node.pid()) - before).cpu as f64 / 1e6;
+    row("its processor time", used, Target::AtMost(10.0));
 }
 
-/// How many seconds a renewal takes.
-fn renew(client: &Client, people: usize) -> f64 {
-    let begun = Instant::now();
-    let answer = client.absolute("POST", "/hearth/v1/directory/renewal", None);
-    assert_eq!(answer.value()["people"], people, "{}", answer.text());
-    begun.elapsed().as_secs_f64()
-}
-
-struct Slapd {
-    process: Child,
-    address: String,
-}
-
-impl Slapd {
-    fn start(room: &Path, people: usize) -> io::Result<Self> {
-        let (config, entries, data) = (
-            room.join("slapd.conf"),
-            room.join("people.ldif"),
-            room.join("ldap"),
-        );
-        std::fs::create_dir(&data)?;
-        let schema = ["core", "cosine", "inetorgperson"];
-        let schema = schema.map(|name| format!("include /etc/ldap/schema/{name}.schema\n"));
-        let text = format!(
-            "{}modulepath /usr/lib/ldap\nmoduleload back_mdb\ndatabase mdb\nsuffix \"{BASE}\"\nrootdn \"cn=reader,{BASE}\"\nrootpw secret\ndirectory {}\nmaxsize 4294967296\nindex uid eq,pres\n",
-            schema.concat(),
-            data.display()
-        );
-        std::fs::write(&config, text)?;
-        let mut file = BufWriter::new(File::create(&entries)?);
-        writeln!(
-            file,
-            "dn: {BASE}\nobjectClass: organization\nobjectClass: dcObject\no: x\ndc: example\n"
-        )?;
-        for number in 0..people {
-            writeln!(
-                file,
-                "dn: uid=u{number},{BASE}\nobjectClass: inetOrgPerson\nuid: u{number}\ncn: User {number}\nsn: {number}\nmail: u{number}@example.org\n"
-            )?;
+/// Whole logins of XMPP clients, beside the binds alone that they need. At the first login of a person
+/// the node makes the keys that count while the directory is down.
+async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table: &mut Table) {
+    let server = Measured::node(node).server;
+    let log_in = move |number| {
+        let server = server.clone();
+        async move {
+            drop(
+                Client::log_in_plain(&server, number)
+                    .await
+                    .expect("a login"),
+            )
         }
-        file.flush()?;
-        let added = Command::new("/usr/sbin/slapadd")
-            .arg("-q")
-            .arg("-f")
-            .arg(&config)
-            .arg("-l")
-            .arg(&entries)
-            .status()?;
-        assert!(added.success(), "slapadd failed");
-        let address = free_address();
-        let mut slapd = Command::new(SLAPD);
-        slapd
-            .args(["-d", "0", "-h", &format!("ldap://{address}")])
-            .arg("-f")
-            .arg(&config);
-        let process = slapd.stderr(Stdio::null()).spawn()?;
-        wait_for("slapd", PATIENCE, || {
-            TcpStream::connect(&address)
-                .map(drop)
-                .map_err(|why| why.to_string())
-        });
-        Ok(Self { process, address })
+    };
+    let trust = ldap::trusting(Some(&slapd.certificate)).expect("a certificate");
+    let server = ldap::Server {
+        host: slapd::HOST.into(),
+        port: slapd.port,
+        security: Security::StartTls,
+        connect_time: PATIENCE,
+        answer_time: PATIENCE,
+    };
+    let bind = move |number| {
+        let (server, trust) = (server.clone(), Arc::clone(&trust));
+        async move {
+            let mut open = Connection::open(&server, &trust).await.expect("TLS");
+            let bound = open.bind(&slapd::dn(number), PASSWORD).await;
+            bound.expect("a bind");
+        }
+    };
+    let (mut people, (_, pid)) = (0..0, slapd.process.server());
+    for (at_once, count) in LOADS {
+        let [mut binds, mut first, mut later] = [const { Vec::new() }; 3];
+        for _ in 0..plan.rounds {
+            people = people.end..people.end + count;
+            binds.push(turn(pid, &people, at_once, &bind).await);
+            first.push(turn(node.pid(), &people, at_once, &log_in).await);
+            later.push(turn(node.pid(), &people, at_once, &log_in).await);
+        }
+        let binds = Summary::of(&binds);
+        for (which, logins) in [("first", first), ("later", later)] {
+            let logins = Summary::of(&logins);
+            let what = format!("{directory}: {which} logins, {at_once} at once");
+            let ratio = logins.rate / binds.rate;
+            table.versus(&what, logins, ("binds alone", binds), ratio, Target::None);
+        }
     }
 }
 
-impl Drop for Slapd {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
+/// Has each of these people do something, and notes what the process has used for it.
+async fn turn<F: Future<Output = ()> + Send>(
+    pid: u32,
+    people: &Range<usize>,
+    at_once: usize,
+    work: &(impl Fn(usize) -> F + Clone + Send + 'static),
+) -> Slice {
+    let (begun, before, mut tasks) = (Instant::now(), Usage::of(pid), JoinSet::new());
+    for place in 0..at_once {
+        let (people, work) = (people.clone().skip(place).step_by(at_once), work.clone());
+        tasks.spawn(async move {
+            let mut latencies = Vec::new();
+            for number in people {
+                let begun = Instant::now();
+                work(number).await;
+                latencies.push(u32::try_from(begun.elapsed().as_micros()).unwrap_or(u32::MAX));
+            }
+            latencies
+        });
+    }
+    Slice {
+        latencies: tasks.join_all().await.concat(),
+        span: begun.elapsed(),
+        usage: Usage::of(pid) - before,
     }
 }

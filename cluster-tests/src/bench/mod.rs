@@ -24,6 +24,7 @@ mod publishing;
 mod reads;
 mod releases;
 mod rooms;
+mod slapd;
 mod stats;
 mod table;
 mod three;

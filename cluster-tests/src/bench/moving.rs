@@ -220,7 +220,11 @@ fn published(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     copy(dump, table, |dump| {
         for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
             for (node, payload) in &items {
-                writeln!(dump, "{jid}\t{node}\tcurrent\t{jid}\t00{TIME}\t{payload}")?;
+                // Openfire names the client. Without one it would be private storage.
+                writeln!(
+                    dump,
+                    "{jid}\t{node}\tcurrent\t{jid}/phone\t00{TIME}\t{payload}"
+                )?;
             }
         }
         Ok(())

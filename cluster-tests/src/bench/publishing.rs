@@ -1,18 +1,22 @@
 //! Measures publish-subscribe: how much three nodes take, what an event costs, and a login to
 //! contacts who publish.
 
+use std::io::Write;
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use sha1::{Digest, Sha1};
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::stats::median;
 use super::table::{Table, Target};
 use super::three::Three;
-use super::usage::Usage;
+use super::usage::{Usage, of_this_thread};
 use super::xmpp::{Measured, create_users, log_in, runtime, unlimited};
 use crate::rest::Client as Rest;
 use crate::xmpp::{Client, Incoming, Server, find, user};
@@ -32,6 +36,10 @@ const WINDOW: usize = 20;
 const SUBSCRIBERS: usize = 300;
 const EVENTS: usize = 300;
 const AT_ONCE: [usize; 2] = [1, 30];
+/// Events that are so far apart reach each client alone.
+const APART: Duration = Duration::from_millis(50);
+/// About the bytes of such an event.
+const EVENT_BYTES: usize = 400;
 /// Contacts of somebody who logs in, and how often he does.
 const CONTACTS: usize = 200;
 const LOGINS: usize = 20;
@@ -57,10 +65,20 @@ pub fn measure(table: &mut Table) {
     create_users(&rest, SUBSCRIBERS.max(2 * CONTACTS + 2));
     let measured = Measured::node(&node);
     for publishers in AT_ONCE {
-        let event = runtime().block_on(spread(&measured, publishers));
+        let event = runtime().block_on(spread(&measured, publishers, Duration::ZERO));
         let what = format!("an event for one of {SUBSCRIBERS} subscribers, {publishers} publish");
         table.figure(&what, event, " µs", Target::AtMost(10.0));
     }
+    let event = runtime().block_on(spread(&measured, 1, APART));
+    table.figure(
+        "the same, if each event comes alone",
+        event,
+        " µs",
+        Target::None,
+    );
+    let alone = runtime().block_on(write_alone());
+    let what = "the same bytes written to as many sockets, by a loop that does nothing else";
+    table.figure(what, alone, " µs", Target::None);
     let [quiet, busy] = [0, CONTACTS + 1].map(|first| befriend(&rest, first));
     runtime().block_on(async {
         let publishers = log_in(&measured.server, busy + 1..busy + 1 + CONTACTS).await;
@@ -69,12 +87,15 @@ pub fn measure(table: &mut Table) {
             client.incoming.until("id='p0'").await.expect("an answer");
         }
         introduce(&measured, quiet).await;
-        let without = arrive(&measured, quiet, 0).await;
-        let with = arrive(&measured, busy, CONTACTS).await;
-        let what = format!("login with {CONTACTS} contacts");
-        table.figure(&what, without, " ms", Target::None);
-        let what = format!("{what} who publish, with their {CONTACTS} events");
-        table.figure(&what, with, " ms", Target::None);
+        let login = format!("a login with {CONTACTS} contacts");
+        for (what, user, events) in [
+            ("", quiet, 0),
+            (" who publish", busy, 0),
+            (" who publish, until all events are there", busy, CONTACTS),
+        ] {
+            let time = arrive(&measured, user, events).await;
+            table.figure(&format!("{login}{what}"), time, " ms", Target::None);
+        }
     });
 }
 
@@ -128,10 +149,10 @@ async fn publish_at(servers: &[Server]) -> f64 {
 }
 
 /// Microseconds of processor for each event that reaches a subscriber.
-async fn spread(measured: &Measured, publishers: usize) -> f64 {
+async fn spread(measured: &Measured, publishers: usize, apart: Duration) -> f64 {
     let mut clients = log_in(&measured.server, 0..SUBSCRIBERS).await;
     let to = format!(" to='{SERVICE}'");
-    let node = format!("news-{publishers}");
+    let node = format!("news-{publishers}-{}", apart.as_millis());
     let create = format!(
         "<iq type='set' id='c'{to}><pubsub xmlns='{PUBSUB}'><create node='{node}'/><configure><x xmlns='jabber:x:data' type='submit'><field var='pubsub#publish_model'><value>open</value></field></x></configure></pubsub></iq>"
     );
@@ -149,6 +170,9 @@ async fn spread(measured: &Measured, publishers: usize) -> f64 {
     let mut others = clients.split_off(publishers);
     for number in 0..EVENTS {
         publish(&mut clients[number % publishers], &to, &node, number).await;
+        if !apart.is_zero() {
+            sleep(apart).await;
+        }
     }
     for client in &mut others {
         let mut count = 0;
@@ -158,6 +182,35 @@ async fn spread(measured: &Measured, publishers: usize) -> f64 {
     }
     let used = Usage::of(measured.pid) - used;
     used.cpu as f64 / (EVENTS * SUBSCRIBERS) as f64
+}
+
+/// Microseconds of processor for each write to a socket whose other end waits for it. No server that
+/// tells each client at once can take less.
+async fn write_alone() -> f64 {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = listener.local_addr().expect("its address");
+    let mut sockets = Vec::new();
+    for _ in 0..SUBSCRIBERS {
+        let socket = TcpStream::connect(address).expect("a connection");
+        socket.set_nodelay(true).expect("it sends at once");
+        sockets.push(socket);
+        let (mut other, _) = listener.accept().await.expect("a connection");
+        tokio::spawn(async move {
+            let mut read = [0; 4096];
+            while matches!(other.read(&mut read).await, Ok(1..)) {}
+        });
+    }
+    let write = move || {
+        let before = of_this_thread();
+        for _ in 0..EVENTS {
+            for socket in &mut sockets {
+                socket.write_all(&[b'x'; EVENT_BYTES]).expect("it is sent");
+            }
+        }
+        of_this_thread() - before
+    };
+    let used = tokio::task::spawn_blocking(write).await;
+    used.expect("the loop ends") / (EVENTS * SUBSCRIBERS) as f64
 }
 
 /// Makes a user and the next ones each other's contacts. Returns the number of the user.

@@ -72,17 +72,9 @@ impl Table {
         ]);
     }
 
-    /// A load beside a rate that another server once had on a like machine.
-    pub fn beside(&mut self, what: &str, hearth: Summary, other: (&str, f64), target: Target) {
-        let ratio = hearth.rate / other.1;
-        self.row([
-            what.into(),
-            hearth.text(),
-            format!("{}, measured once: {:.0}/s", other.0, other.1),
-            format!("{ratio:.2}"),
-            target.text(""),
-            target.verdict(ratio).into(),
-        ]);
+    /// A load that nothing is compared with.
+    pub fn alone(&mut self, what: &str, hearth: Summary) {
+        self.note(what, &hearth.text());
     }
 
     /// One figure; without a unit it is a ratio.

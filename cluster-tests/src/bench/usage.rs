@@ -54,6 +54,13 @@ impl Sum for Usage {
     }
 }
 
+/// Processor time of this thread, in microseconds.
+pub fn of_this_thread() -> f64 {
+    let status = fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
+    let nanos = status.split_whitespace().next();
+    nanos.and_then(|nanos| nanos.parse().ok()).unwrap_or(0.0) / 1000.0
+}
+
 /// The memory that a process holds, in bytes.
 pub fn memory(pid: u32) -> u64 {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();

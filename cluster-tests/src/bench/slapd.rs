@@ -1,0 +1,106 @@
+//! OpenLDAP's server, with the people of a benchmark.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use super::contenders::Contender;
+use crate::cluster::{free_address, wait_for};
+use crate::xmpp::{PASSWORD, user};
+
+pub const PROGRAM: &str = "/usr/sbin/slapd";
+pub const BASE: &str = "dc=example,dc=org";
+pub const READER: &str = "cn=reader,dc=example,dc=org";
+pub const HOST: &str = "127.0.0.1";
+const MODULES: &str = "/usr/lib/ldap";
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// A server that speaks StartTLS.
+pub struct Slapd {
+    pub process: Contender,
+    pub port: u16,
+    pub certificate: PathBuf,
+}
+
+/// The name of the entry of the user with this number.
+pub fn dn(number: usize) -> String {
+    format!("uid={},{BASE}", user(number))
+}
+
+impl Slapd {
+    /// Starts it with people whose passwords are hashed by this scheme.
+    pub fn start(room: &Path, people: usize, scheme: &str) -> io::Result<Self> {
+        let run = |command: &str| {
+            let mut words = command.split(' ');
+            let mut program = Command::new(words.next().unwrap_or_default());
+            let done = program.args(words).current_dir(room).output()?;
+            assert!(done.status.success(), "{command}: {done:?}");
+            String::from_utf8(done.stdout).map_err(io::Error::other)
+        };
+        std::fs::create_dir(room.join("ldap"))?;
+        std::fs::write(room.join("slapd.conf"), configuration())?;
+        run(&format!(
+            "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout key.pem -out cert.pem -subj /CN=directory -addext subjectAltName=IP:{HOST} -addext basicConstraints=CA:FALSE"
+        ))?;
+        let hash = run(&format!(
+            "/usr/sbin/slappasswd -n -o module-path={MODULES} -o module-load=argon2 -h {{{scheme}}} -s {PASSWORD}"
+        ))?;
+        write_people(&room.join("people.ldif"), people, &hash)?;
+        run("/usr/sbin/slapadd -q -f slapd.conf -l people.ldif")?;
+
+        let address = free_address();
+        let mut slapd = Command::new(PROGRAM);
+        slapd.args(["-d", "0", "-f", "slapd.conf", "-h"]);
+        slapd.arg(format!("ldap://{address}")).current_dir(room);
+        let process = Contender::of(slapd.stderr(Stdio::null()).spawn()?, address);
+        let connected = wait_for("slapd", PATIENCE, || {
+            TcpStream::connect(&process.address).map_err(|why| why.to_string())
+        });
+        Ok(Self {
+            process,
+            port: connected.peer_addr()?.port(),
+            certificate: room.join("cert.pem"),
+        })
+    }
+}
+
+fn configuration() -> String {
+    format!(
+        r#"include /etc/ldap/schema/core.schema
+include /etc/ldap/schema/cosine.schema
+include /etc/ldap/schema/inetorgperson.schema
+modulepath {MODULES}
+moduleload back_mdb
+moduleload argon2
+loglevel 0
+TLSCertificateFile cert.pem
+TLSCertificateKeyFile key.pem
+database mdb
+suffix "{BASE}"
+rootdn "{READER}"
+rootpw {PASSWORD}
+directory ldap
+maxsize 4294967296
+index uid eq,pres
+"#
+    )
+}
+
+fn write_people(file: &Path, people: usize, hash: &str) -> io::Result<()> {
+    let mut file = BufWriter::new(File::create(file)?);
+    writeln!(
+        file,
+        "dn: {BASE}\nobjectClass: organization\nobjectClass: dcObject\no: x\ndc: example\n"
+    )?;
+    for number in 0..people {
+        let (dn, name) = (dn(number), user(number));
+        writeln!(
+            file,
+            "dn: {dn}\nobjectClass: inetOrgPerson\nuid: {name}\ncn: User {number}\nsn: {number}\nmail: {name}@example.org\nuserPassword: {hash}\n"
+        )?;
+    }
+    file.flush()
+}
