@@ -1,7 +1,9 @@
 """Starts the real binary for the tests of this folder, which know it only from outside."""
 
+import contextlib
 import os
 import pathlib
+import random
 import re
 import socket
 import subprocess
@@ -141,12 +143,13 @@ def on_day(day: int) -> dict[str, str]:
 
 
 def free_ports(count: int) -> list[int]:
-    """Ports that nobody uses now."""
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+    """Ports that nobody uses. They are below the range of outgoing connections, so they stay free."""
+    ports: set[int] = set()
+    while len(ports) < count:
+        port = random.SystemRandom().randrange(10_000, 30_000)  # tests seed the other generator
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            ports.add(port)
+    return list(ports)
 
 
 def start_cluster(size: int = 3, network: Network | None = None, config: str = "", binary: str = "", founder: str = "") -> list[Node]:

@@ -1,27 +1,17 @@
 """xmpp.js, the library of browsers and bots: logins over TCP, TLS and WebSocket, and what devices share."""
 
-import pathlib
-import shutil
 import subprocess
 
 import pytest
 
+import npm
 from conftest import DOMAIN, PATIENCE, create_user, start_cluster
 from xmpp_client import wait_for_pubsub
-
-FOLDER = pathlib.Path(__file__).parent / "xmppjs"
 
 
 @pytest.fixture(scope="module")
 def modules(tmp_path_factory):
-    if not shutil.which("node") or not shutil.which("npm"):
-        pytest.skip("xmpp.js is not tested: Node.js and npm are not installed")
-    folder = tmp_path_factory.mktemp("xmppjs")
-    for file in FOLDER.iterdir():
-        if file.is_file():
-            shutil.copy(file, folder)
-    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True, timeout=300)
-    return folder
+    return npm.install("xmppjs", tmp_path_factory.mktemp("xmppjs"))
 
 
 @pytest.mark.parametrize("way", ["starttls", "tls", "websocket"])

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import os
 import pathlib
 import shutil
 import socket
@@ -13,6 +14,11 @@ import requests
 
 PATIENCE = 30
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+# The browser asks nobody but the servers of the test.
+OFFLINE = [
+    *("--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"),
+    *("--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+]
 
 
 def chromium() -> tuple[str, str]:
@@ -32,17 +38,24 @@ class WebBrowser:
             port = free.getsockname()[1]
         self.driver = subprocess.Popen([driver, f"--port={port}"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.url = f"http://127.0.0.1:{port}/session"
-        arguments = ["--headless=new", "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", "--lang=en"]
+        arguments = ["--headless=new", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", "--lang=en", *OFFLINE]
         arguments += [f"--window-size={width},{height}", *(["--force-dark-mode"] if dark else [])]
+        arguments.append("--remote-debugging-pipe")  # so the browser ends with its driver
+        if os.geteuid() == 0:
+            arguments.append("--no-sandbox")  # Chromium has no sandbox for root
         options = {"binary": browser, "args": arguments}
         wanted = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
-        self.url += "/" + self._started({"capabilities": {"alwaysMatch": wanted}})
+        try:
+            self.url += "/" + self._started({"capabilities": {"alwaysMatch": wanted}})
+        except BaseException:
+            self._stop()
+            raise
 
     def _started(self, wanted: dict) -> str:
         deadline = time.monotonic() + PATIENCE
         while True:
             try:
-                return requests.post(self.url, json=wanted, timeout=PATIENCE).json()["value"]["sessionId"]
+                return self.call("POST", "", **wanted)["sessionId"]
             except requests.ConnectionError:
                 assert time.monotonic() < deadline, "chromedriver does not answer"
                 time.sleep(0.05)
@@ -97,6 +110,11 @@ class WebBrowser:
         return [entry["message"] for entry in self.call("POST", "se/log", type="browser") if entry["level"] == "SEVERE"]
 
     def close(self):
-        self.call("DELETE", "")
+        try:
+            self.call("DELETE", "")
+        finally:
+            self._stop()
+
+    def _stop(self):
         self.driver.terminate()
         self.driver.wait(PATIENCE)
