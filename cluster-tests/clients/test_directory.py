@@ -1,5 +1,8 @@
 """People of a company's directory: they log in at any node, and come and go with it."""
 
+import asyncio
+import base64
+import hashlib
 import json
 
 import pytest
@@ -7,6 +10,7 @@ import pytest
 import slapd as directory
 from conftest import create_user, start_cluster
 from slapd import ACTIVE, OPEN, entry
+from test_pubsub import DATA, METADATA, PICTURES, Device, jid, refused
 from xmpp_client import HEADER, Raw
 
 PHOTO = b"\x89PNG\r\n\x1a\n" + bytes(range(256))
@@ -127,6 +131,51 @@ def test_what_comes_from_there_is_changed_there(nodes):
     assert "not-allowed" in mira.until("</iq>")
 
 
+def test_contacts_see_the_photo_of_the_directory_as_long_as_it_has_one(slapd, nodes):
+    (own, theirs), dn = PICTURES, f"cn=pia \\<X\\>,{OPEN}"
+    first, second = (hashlib.sha1(picture).hexdigest() for picture in PICTURES)
+    slapd.modify(OPEN, person("pia"))
+    renew(nodes[0])
+    contact = {"jid": jid("pia"), "subscriptionType": 3}
+    assert nodes[0].api("POST", "/users/bot/roster", json=contact).status_code == 201
+    contact = {"jid": jid("bot"), "subscriptionType": 3}
+    assert nodes[0].api("POST", "/users/pia/roster", json=contact).status_code == 201
+    photo = f"<PHOTO><TYPE>image/gif</TYPE><BINVAL>{base64.b64encode(own).decode()}</BINVAL></PHOTO>"
+    card = f"<vCard xmlns='vcard-temp'>{photo}<FN>{{}}</FN></vCard>"
+
+    async def publish(pia):
+        await pia.publish(DATA, first, f"<data xmlns='{DATA}'>{base64.b64encode(own).decode()}</data>")
+        await pia.publish(METADATA, first, f"<metadata xmlns='{METADATA}'><info id='{first}' bytes='1' type='image/gif'/></metadata>")
+
+    async def run():
+        pia = await Device("pia", "phone", password="pass of pia").arrive(nodes[1])
+        bot = await Device("bot", "phone", METADATA).arrive(nodes[2])
+        await publish(pia)
+        assert await bot.told(METADATA) == ("items", [("item", first)]), "she has no photo there"
+        slapd.modify(OPEN, change(dn, jpegPhoto=theirs))
+        renew(nodes[0])
+        assert await bot.told(METADATA) == ("items", [("item", second)])
+        await bot.shown(jid("pia"), second)
+        delete = pia.change(f"<delete node='{METADATA}'/>", owner="#owner")
+        for attempt in (publish(pia), delete, pia.ask(card.format("pia &lt;X&gt;"), "set")):
+            assert await refused(attempt) == "not-allowed"
+        for path in ("/users/pia/avatar", f"/pubsub/pia/{METADATA}", f"/pubsub/pia/{DATA}/{second}"):
+            answer = nodes[0].api("DELETE", path, own=True)
+            assert answer.status_code == 409 and "change it there" in answer.json()["message"], answer.text
+        slapd.modify(OPEN, entry(dn) + "changetype: modify\ndelete: jpegPhoto\n-\n")
+        renew(nodes[0])
+        assert await bot.told(METADATA) == ("items", [("item", "none")])
+        assert await refused(pia.ask(card.format("Me"), "set")) == "not-allowed", "her name is still theirs"
+        await pia.ask(card.format("pia &lt;X&gt;"), "set")
+        assert await bot.told(METADATA) == ("items", [("item", first)])
+        assert nodes[0].api("DELETE", "/users/pia/avatar", own=True).status_code == 200
+        assert await bot.told(METADATA) == ("items", [("item", "none")])
+        await pia.disconnect()
+        await bot.disconnect()
+
+    asyncio.run(run())
+
+
 def test_sessions_go_on_while_the_directory_is_down(slapd, nodes):
     mira = Raw(nodes[1], "tls")
     mira.plain("mira", "pass of mira")
@@ -151,10 +200,10 @@ def test_people_come_and_go_with_active_directory(slapd, nodes):
     own = {"usernameField": "sAMAccountName", "searchFilter": members, "groupSearchFilter": "(objectClass=group)", "flattenNestedGroups": "true"}
     use(nodes[0], slapd.settings(ACTIVE, **own))
     held = renew(nodes[0])
-    assert held["people"] == 3 and "lacks 8 of 11 people" in held["held"][0], held
+    assert held["people"] == 3 and "lacks 9 of 12 people" in held["held"][0], held
     assert nodes[1].api("GET", "/users/mira").status_code == 200 and not gets_in(nodes[1], "service")
     done = renew(nodes[2], confirm="true")
-    assert (done["left"], done["held"]) == (8, []), done
+    assert (done["left"], done["held"]) == (9, []), done
     assert nodes[0].api("GET", "/groups/Inner").json()["members"] == [f"{name}@example.org" for name in ("ann", "bob", "cid")]
     assert gets_in(nodes[1], "ann") and not gets_in(nodes[1], "cid") and not gets_in(nodes[1], "mira")
     ann, bob = (Raw(nodes[2], "tls") for _ in range(2))
@@ -183,17 +232,28 @@ def test_an_import_takes_people_over_before_what_belongs_to_them(slapd, nodes):
 
 
 def test_the_check_says_what_to_change(slapd, nodes):
-    def check(**login):
+    def steps(**login):
         answer = nodes[0].api("POST", "/directory/check", own=True, json=login or None)
-        last = answer.json()["steps"][-1]
+        return answer.json()["steps"]
+
+    def check(**login):
+        last = steps(**login)[-1]
         return last["good"], f"{last['step']}: {last['says']}"
 
     good, says = check(username="ann", password="new")
     assert good and "ann can log in" in says, says
+    # As many copy them from Openfire's configuration file.
+    use(nodes[0], {"ldap.host": "ldap://localhost", "ldap.searchFilter": "<![CDATA[(&amp;(sAMAccountName={0})(objectClass=user))]]>"})
+    use(nodes[0], {"ldap.posixMode": "true", "ldap.basedn": "x"})
+    says = {step["step"]: step["says"] for step in steps()}
+    assert "it is written ldap.baseDN" in says["settings"] and "ldap.posixMode to false" in says["groups"], says
+    for key in ("ldap.posixMode", "ldap.basedn"):
+        assert nodes[0].api("DELETE", f"/system/properties/{key}").status_code == 200
     for key, value, part in [
         ("ldap.host", "127.0.0.1", "certificate: 127.0.0.1"),
         ("ldap.adminPassword", "wrong", "ldap.adminPassword"),
         ("ldap.baseDN", "dc=nobody", "check ldap.baseDN"),
+        ("ldap.sslEnabled", "true", "port is that of the other kind"),
         ("ldap.searchFilter", "(objectClass=", "ldap.searchFilter is no filter"),
         ("ldap.usernameField", "uid", "sAMAccountName"),
         ("ldap.port", str(slapd.tls_port), "port 636"),

@@ -8,6 +8,7 @@ import subprocess
 from asking import answers, arrivals
 from conftest import DOMAIN, SECRET, Node, eventually
 from contents import KEEPING, Contents
+from stanzas import change, finish
 from test_released import differences
 
 # Each server has ids of its own for messages and occupants. API keys stay behind, and so does what was answered once.
@@ -34,6 +35,9 @@ def test_another_server_gives_the_same_answers_after_an_export(tmp_path):
     old, new = Node(KEEPING).serving(), Node(KEEPING).serving()
     run = Contents("1")
     run.fill([old])
+    owner, room = run.log_in("ann"), run.room("tea")
+    change(owner, "<vCard xmlns='vcard-temp'><PHOTO><TYPE>image/png</TYPE><BINVAL>iVBORw0KGgo=</BINVAL></PHOTO></vCard>", room)
+    finish(owner)
     eventually(lambda: not old.sessions(), "the end of all sessions")
     file = tmp_path / "all.xml"
     hearth(old, "export", file)
@@ -43,6 +47,8 @@ def test_another_server_gives_the_same_answers_after_an_export(tmp_path):
     hearth(new, "import", "--check", "--against-cluster", file)
     for ask in (answers, arrivals):
         assert differences(comparable(ask(run, old)), comparable(ask(run, new))) == {}
+    picture = f"/pubsub/{room}/vcard-temp/4caece539b039b16e16206ea2478f8c5ffb2ca05"
+    assert "iVBORw0KGgo=" in new.api("GET", picture, own=True).text
     for node in (old, new):
         assert node.stop() == 0, "".join(node.log)
 

@@ -10,6 +10,7 @@ import pathlib
 import re
 import subprocess
 import tarfile
+import time
 import xml.etree.ElementTree as xml
 from datetime import datetime
 from urllib.parse import quote
@@ -18,6 +19,7 @@ import pytest
 import requests
 
 from conftest import DOMAIN, PASSWORD, SECRET, Node, eventually, start_cluster
+from stanzas import ask, finish
 from xmpp_client import Client, Raw, logged_in
 
 DATA = pathlib.Path(__file__).parent / "openfire"
@@ -70,7 +72,7 @@ def test_all_kinds_of_dumps_say_the_same(folders):
     assert counts["rooms"] == EXPECTED["counts"]["rooms"]
     assert counts["messages that wait"] == EXPECTED["counts"]["offlineMessages"]
     published = sum(map(len, EXPECTED["pep"].values())) + len(EXPECTED["pubsub"])
-    assert counts["items in these nodes"] == published
+    assert counts["published items"] == published
     assert "yet" not in json.dumps(first["notTakenOver"])
     others = ("pg_dump-inserts", "mysqldump", "mysqldump-complete-insert")
     for path in [*(DATA / f"openfire-{name}.sql.gz" for name in others), folders / "hsqldb"]:
@@ -207,6 +209,18 @@ def test_messages_and_what_belongs_to_users_come_along(moved):
     assert "Geburtstag" in notes and "<FN>Bob</FN>" in card
 
 
+def test_contacts_learn_when_somebody_was_last_online(moved):
+    carol = Raw(moved[1]).start_tls()
+    assert "<success" in carol.plain("carol", next(user["password"] for user in EXPECTED["users"] if user["username"] == "carol"))
+    carol.bind("last")
+    last = "<query xmlns='jabber:iq:last'/>"
+    found = int(re.search(r"seconds='(\d+)'", ask(carol, last, f"zoë@{DOMAIN}"))[1])
+    assert abs(max(0, time.time() - 1797867386) - found) < 600
+    assert "seconds='0'" in ask(carol, last)
+    assert "<forbidden" in ask(carol, last, f"nobody@{DOMAIN}") and "<forbidden" in ask(carol, last, f"nobody@{DOMAIN}/phone")
+    finish(carol)
+
+
 def test_what_was_published_is_there_with_its_time(moved):
     def ask(*path):
         path = "/".join(quote(part, safe="") for part in path)
@@ -238,6 +252,37 @@ def test_a_second_import_changes_nothing(moved):
     assert moved[0].api("GET", "/users/carol").json() == before
 
 
+def test_an_import_that_was_killed_goes_on(tmp_path):
+    """The audit log says of each run that it began, and of the whole one that it ended."""
+    count, dump = 5_000, tmp_path / "dump.sql"
+    keys = "QJzyrLtvAyNRq8pI/IMN9OO/jgIc/HVX\t4096\tB6ArbpNO+kDwgyZ8onWFOOo2CQ4=\t60t4LvXDVfFvBVCauRdt95R+Khg="
+    tables = {
+        "ofversion (name, version)": ["openfire\t38"],
+        "ofproperty (name, propvalue)": [f"xmpp.domain\t{DOMAIN}"],
+        "ofuser (username, salt, iterations, storedkey, serverkey)": [f"p{n:04}\t{keys}" for n in range(count)],
+    }
+    rows = ("\n".join([f"COPY public.{table} FROM stdin;", *rows, "\\.", ""]) for table, rows in tables.items())
+    dump.write_text("\n".join([*rows, "-- PostgreSQL database dump complete\n"]))
+    node = Node().serving()
+
+    def is_there(n):
+        return node.api("GET", f"/users/p{n:04}").status_code == 200
+
+    environment = {**os.environ, "HEARTH_API_SECRET": SECRET, "HEARTH_URL": node.url}
+    first = subprocess.Popen([os.environ["HEARTH_BIN"], "import", "--yes", dump], env=environment, stdin=subprocess.DEVNULL)
+    eventually(lambda: is_there(0), "the first account")
+    first.kill()
+    assert first.wait() != 0 and not is_there(count - 1)
+    status, out, error = hearth("--yes", "--json", dump, url=node.url)
+    assert status == 0, error
+    users = json.loads(out)["kinds"]["users"]
+    assert 0 < users["new"] < count and users["refused"] == 0
+    assert all(map(is_there, range(0, count, 499))) and is_there(count - 1)
+    told = [entry["summary"] for entry in node.api("GET", "/logs/security?limit=100").json()["logs"]]
+    assert [sum(text in summary for summary in told) for text in ("began to import", "ended an import")] == [2, 1], told
+    assert node.stop() == 0
+
+
 def test_another_dump_of_another_company_is_refused(moved, tmp_path):
     dump = gzip.decompress(DUMP.read_bytes()).replace(DOMAIN.encode(), b"other.example")
     (tmp_path / "other.sql").write_bytes(dump)
@@ -248,6 +293,9 @@ def test_another_dump_of_another_company_is_refused(moved, tmp_path):
 def test_the_console_reads_an_upload_and_imports_it(tmp_path):
     node = Node().serving()
     page, of_this_site = requests.Session(), {"Origin": node.url}
+
+    def words(answer):
+        return " ".join(re.sub("<[^>]+>", " ", answer.text).split())
 
     def form(text):
         return dict(re.findall(r'<input type="hidden" name="(\w+)" value="([^"]*)">', text))
@@ -261,13 +309,15 @@ def test_the_console_reads_an_upload_and_imports_it(tmp_path):
         assert foreign.status_code == 403
         files = {"security": (DATA / "security.xml").open("rb"), "dump": DUMP.open("rb")}
         seen = page.post(f"{node.url}/console/import", data=fields, files=files, headers=of_this_site)
-        assert seen.status_code == 200 and "39 accounts" in seen.text, seen.text
+        assert seen.status_code == 200 and "39 accounts" in words(seen), seen.text
         begun = page.post(f"{node.url}/console/import", data={**form(seen.text), "do": "import"}, headers=of_this_site)
         assert begun.status_code == 200, begun.text
         eventually(lambda: node.api("GET", "/users/bob").status_code == 200, "an account")
         # The administrator has the password of the other server now.
         login["password"] = EXPECTED["users"][0]["password"]
         eventually(lambda: "/console/login" not in page.post(f"{node.url}/console/login", data=login, headers=of_this_site).url, "the login")
-        eventually(lambda: re.search("users +38 new, 1 replaced", page.get(f"{node.url}/console/import").text), "the result")
+        eventually(lambda: "users 38 0 1 0 0" in words(page.get(f"{node.url}/console/import")), "the result")
+        again = re.search('href="([^"]*)">Import again', page.get(f"{node.url}/console/import").text)[1]
+        assert 'name="dump"' in page.get(f"{node.url}/console/{again}").text
     finally:
         node.stop()

@@ -47,8 +47,8 @@ def nodes():
 class Device(Client):
     """A client that wants to hear of some nodes."""
 
-    def __init__(self, user, resource, *interests):
-        super().__init__(f"{user}@{DOMAIN}/{resource}")
+    def __init__(self, user, resource, *interests, password="secret"):
+        super().__init__(f"{user}@{DOMAIN}/{resource}", password)
         for plugin in ("xep_0115", "xep_0163", "xep_0191"):
             self.register_plugin(plugin)
         self.interests = list(interests)
@@ -220,6 +220,24 @@ def test_an_owner_decides_who_hears_of_a_node_of_the_service(nodes):
         assert await cyd.told("news") == ("delete", [])
         await ben.disconnect()
         await cyd.disconnect()
+
+    asyncio.run(run())
+
+
+def test_devices_hear_how_far_one_has_read_in_order_and_contacts_do_not(nodes):
+    read, chats = "urn:xmpp:mds:displayed:0", [f"chat{number}@rooms" for number in range(40)]
+
+    async def run():
+        phone = await Device("amy", "phone").arrive(nodes[0])
+        others = [await Device("amy", f"desk{at}", read).arrive(node) for at, node in enumerate(nodes)]
+        ben = await Device("ben", "phone").arrive(nodes[1])
+        for some in (chats[:1], chats[1:]):
+            await asyncio.gather(*(phone.publish(read, chat, f"<displayed xmlns='{read}'/>") for chat in some))
+            for device in others:
+                assert [await device.told(read) for _ in some] == [("items", [("item", chat)]) for chat in some]
+        assert await refused(ben.items(read, jid("amy"))) == "item-not-found"
+        for device in (phone, ben, *others):
+            await device.disconnect()
 
     asyncio.run(run())
 

@@ -231,7 +231,7 @@ def test_commands_do_what_the_api_does(node):
     async def run():
         async with logged_in(node, "admin", password=PASSWORD) as client:
             listed = await client.plugin["xep_0050"].get_commands(own)
-            assert len(listed["disco_items"]["items"]) == 20
+            assert len(listed["disco_items"]["items"]) == 26
 
             async def command(name, **values):
                 first = (await client.plugin["xep_0050"].send_command(own, prefix + name))["command"]
@@ -257,7 +257,24 @@ def test_commands_do_what_the_api_does(node):
                 assert kim in await command("get-online-users-list")
                 assert "onlineresources" in await command("user-stats", accountjids=[kim])
             assert "jabber:iq:roster" in await command("get-user-roster", accountjids=[kim])
+            assert re.search(r"lastlogin.*<value>20\d\d-", await command("get-user-lastlogin", accountjids=[kim]))
             assert own in str((await client.plugin["xep_0050"].send_command(own, prefix + "edit-admin"))["command"])
+            assert "<note" not in await command("delete-user", accountjids=[kim])
+            # What the server says by itself: to everybody at each login, and to new accounts.
+            assert "<note" not in await command("set-motd", motd="Tea <at> five")
+            assert "Tea <at> five" in (await client.wait("message"))["body"]
+            assert "<note" not in await command("set-welcome", welcome="Be kind")
+            assert "<note" not in await command("add-user", accountjid=kim, password="secret")
+            async with logged_in(node, "kim") as new:
+                new.send_presence()
+                assert {(await new.wait("message"))["body"] for _ in range(2)} == {"Tea <at> five", "Be kind"}
+            for name in ("motd", "welcome"):
+                assert "<note" not in await command(f"delete-{name}")
+            assert "Be kind" not in str((await client.plugin["xep_0050"].send_command(own, prefix + "set-welcome"))["command"])
+            async with logged_in(node, "kim") as new:
+                new.send_presence()
+                await new.plugin["xep_0199"].ping(DOMAIN)
+                assert new.happened["message"].empty()
             assert "<note" not in await command("delete-user", accountjids=[kim])
             assert "type=\"error\"" in await command("reenable-user", accountjids=[kim])
 

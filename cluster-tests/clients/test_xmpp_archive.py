@@ -142,6 +142,13 @@ def test_a_wrong_query_is_refused(cluster, talk, form, page, condition):
     assert f"<{condition} " in query(client, form, page)
 
 
+def test_clients_learn_that_everything_is_archived(cluster, talk):
+    client = Raw(cluster[0]).start_tls().login("eve", "prefs")
+    for kind, default, answer in (("get", "", "default='always'"), ("set", " default='always'", "default='always'"), ("set", " default='never'", "<not-allowed")):
+        client.send(f"<iq type='{kind}' id='p'><prefs xmlns='urn:xmpp:mam:2'{default}/></iq>")
+        assert answer in client.until("</iq>")
+
+
 def test_a_new_account_finds_nothing_of_the_old_one(cluster, talk):
     assert cluster[0].api("DELETE", "/users/lea").status_code == 200
     create_user(cluster[0], "lea")

@@ -1,6 +1,7 @@
 """People on different nodes talk to each other, and find what came while they were away."""
 
 import asyncio
+import re
 
 import pytest
 
@@ -74,6 +75,23 @@ def test_a_message_sent_just_before_leaving_arrives(cluster):
         await bob.disconnect()
 
     asyncio.run(run())
+
+
+def test_nothing_overtakes_a_message(cluster):
+    """A request goes straight to the other client, and a message through the log."""
+    sender = Raw(cluster[0]).start_tls().login("ann")
+    for node in (cluster[0], cluster[2]):
+        receiver = Raw(node).start_tls().login("cid", "order")
+        to = f"to='cid@{DOMAIN}/order'"
+        pairs = (f"<message {to}><body>{n}</body></message><iq {to} type='get' id='{n}'><ping xmlns='urn:xmpp:ping'/></iq>" for n in range(10))
+        sender.send("".join(pairs))
+        came = receiver.until("id='9'")
+        order = re.findall(r"<(body)>(\d)</body>|<(iq) [^>]*id='(\d)'", came)
+        order = ["".join(one) for one in order]
+        assert len(order) == 20
+        # On the way to another node a request takes its time, and later messages can come first.
+        assert all(order.index(f"body{n}") < order.index(f"iq{n}") for n in range(10)), order
+        assert node is not cluster[0] or order == [f"{kind}{n}" for n in range(10) for kind in ("body", "iq")]
 
 
 def test_a_message_to_nobody_comes_back(cluster):

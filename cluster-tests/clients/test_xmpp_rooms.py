@@ -95,6 +95,15 @@ def test_everybody_hears_the_same_on_every_node(cluster, room):
     assert f"<delay xmlns='urn:xmpp:delay' from='{room}'" in burst
 
 
+def test_who_says_something_and_leaves_at_once_is_heard(cluster, room):
+    ann, bob = log_in(cluster[0], "ann"), log_in(cluster[1], "bob")
+    enter(ann, room, "Ann")
+    enter(bob, room, "Bob")
+    words = "".join(f"<message to='{room}' type='groupchat'><body>{number}</body></message>" for number in range(9))
+    bob.send(f"{words}<presence to='{room}/Bob' type='unavailable'/>")
+    assert re.findall("<body>(.)</body>", ann.until("type='unavailable'")) == list("012345678")
+
+
 def test_nicknames_subjects_and_private_messages(cluster, room):
     ann, bob = log_in(cluster[0], "ann"), log_in(cluster[1], "bob")
     enter(ann, room, "Ann")

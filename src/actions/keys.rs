@@ -9,11 +9,12 @@ use data_encoding::HEXLOWER;
 
 use crate::base::clock::Timestamp;
 use crate::base::ids::random_bytes;
+use crate::base::jid::Localpart;
 use crate::base::secrets::{ScramHash, Secret};
 use crate::cluster::Quota;
 use crate::state::keys::{Command as Change, Digest, Key};
 use crate::state::rights::Rights;
-use crate::state::{Command, State};
+use crate::state::{Authority, Command, State};
 
 use super::admin_logins::NOTED_EVERY;
 use super::rights::{check, describe};
@@ -47,6 +48,7 @@ impl Service {
             name: name.to_owned(),
             rights,
             secret: Digest::of(secret.expose()),
+            by: assistant(caller),
         };
         self.act(caller, text, Command::Keys(create)).await?;
         Ok(secret)
@@ -65,7 +67,8 @@ impl Service {
         check(&rights)?;
         let text = AuditText::with(format!("changed API key {name}"), describe(&rights));
         let name = name.to_owned();
-        let update = Change::Update { name, rights };
+        let by = assistant(caller);
+        let update = Change::Update { name, rights, by };
         self.act(caller, text, Command::Keys(update)).await
     }
 
@@ -88,6 +91,7 @@ impl Service {
             name: name.to_owned(),
             secret: Digest::of(secret.expose()),
             until: Timestamp(Timestamp::now().millis().saturating_add(overlap)),
+            by: assistant(caller),
         };
         let text = AuditText::new(format!("rotated API key {name}"));
         self.act(caller, text, Command::Keys(rotate)).await?;
@@ -106,7 +110,8 @@ impl Service {
     pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
         let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
         let (key, now) = (state.keys.get(name)?, Timestamp::now());
-        let is_valid = key.has(&Digest::of(offered), now) && key.rights.count(now, from);
+        let counts = !key.is_paused && key.rights.count(now, from);
+        let is_valid = counts && key.has(&Digest::of(offered), now);
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
 
@@ -154,6 +159,14 @@ impl Service {
         let secret = state.properties.cluster_key();
         let text = [&key.id.as_bytes()[..], &key.fingerprint, what].concat();
         Ok(ScramHash::Sha256.hmac(secret.as_bytes(), &text))
+    }
+}
+
+/// The assistant who calls, also by a key of his.
+fn assistant(caller: &Caller) -> Option<Localpart> {
+    match &caller.authority {
+        Authority::Assistant(name) => Some(name.clone()),
+        _ => caller.api_key.as_ref()?.1.by.clone(),
     }
 }
 

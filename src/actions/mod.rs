@@ -21,6 +21,7 @@ mod error;
 pub mod export;
 mod failed_logins;
 pub mod files;
+pub mod greetings;
 pub mod groups;
 mod hasher;
 pub mod health;

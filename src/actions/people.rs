@@ -6,9 +6,9 @@ use crate::state::users::User;
 
 /// What somebody is searched by: all of these words, in small letters.
 #[derive(Clone, Debug)]
-pub struct Wanted(Vec<String>);
+pub struct Words(Vec<String>);
 
-impl Wanted {
+impl Words {
     /// A text without words fits everybody.
     pub fn new(text: &str) -> Self {
         Self(

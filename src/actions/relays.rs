@@ -20,8 +20,10 @@ use super::properties::given;
 pub const SERVERS: &str = "xmpp.relay.servers";
 /// Property: the secret for those with TURN.
 const SECRET: &str = "xmpp.relay.secret";
-/// How long a login is valid. A call ends with it.
+/// How long a login is valid at least. A call ends with it.
 const VALID: Duration = Duration::from_secs(24 * 3600);
+/// Logins end on the hour, so a client that asks again soon gets the same one.
+const HOUR: i64 = 3600 * 1000;
 
 /// The kinds of servers, their usual ports and transports, and whether they need a login.
 const KINDS: [(&str, u16, &str, bool); 4] = [
@@ -60,7 +62,9 @@ pub fn relays(state: &State) -> Vec<Relay> {
 
 /// The login of a user for all relays.
 pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<Login> {
-    let (secret, expires) = (given(state, SECRET)?, now.later(VALID));
+    let secret = given(state, SECRET)?;
+    let expires = now.later(VALID).millis();
+    let expires = Timestamp(expires - expires.rem_euclid(HOUR) + HOUR);
     let username = format!("{}:{user}", expires.seconds());
     let password = ScramHash::Sha1.hmac(secret.as_bytes(), username.as_bytes());
     Some(Login {
@@ -162,8 +166,8 @@ mod tests {
         let state = set(SECRET, "north");
         assert_eq!(relays(&state).len(), 2);
         let login = login(&state, &ann, Timestamp(1_433_895_918_506)).unwrap();
-        assert_eq!(login.username, "1433982318:ann");
-        // printf 1433982318:ann | openssl dgst -sha1 -hmac north -binary | base64
-        assert_eq!(login.password, "rmFIzIVFPZsm1XICglSAiDnFlB0=");
+        assert_eq!(login.username, "1433984400:ann");
+        // printf 1433984400:ann | openssl dgst -sha1 -hmac north -binary | base64
+        assert_eq!(login.password, "lpoqFqVUnSEr0vvRmFrGt6GvBCU=");
     }
 }

@@ -15,6 +15,11 @@ pub fn may_see(state: &State, watcher: &Jid, user: &Jid) -> bool {
             && !state.blocks.is_blocked(other, watcher)
 }
 
+/// Whether somebody may know when a user is here.
+pub fn may_know(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
+    watcher == user || is_granted(state, watcher, user) && !is_blocked(state, watcher, user)
+}
+
 /// Whether the user has let the watcher see him, or a shared group does.
 pub fn is_granted(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     is_subscribed(state, watcher, user) || state.groups.sees(Viewer::user(watcher), user)

@@ -150,6 +150,7 @@ impl Service {
             Authority::Key(name) => {
                 let key = state.keys.get(name)?;
                 let is_same = Some(key.created) == *since;
+                let is_same = is_same && !key.is_paused;
                 let key = is_same.then(|| (name.clone(), Arc::clone(key)))?;
                 Caller::with_key(key, nowhere, via)
             }

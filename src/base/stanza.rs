@@ -30,6 +30,12 @@ pub fn invitation(
     )
 }
 
+/// A message of the server, without `from` and `to`.
+pub fn note(text: &str) -> String {
+    let text = escaped(text, Place::Text);
+    format!("<message><body>{text}</body></message>")
+}
+
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {

@@ -149,7 +149,7 @@ impl Cluster {
     }
 
     async fn keep(&self, hash: FileHash, size: u64, pieces: Pieces) -> Result<(), String> {
-        let _coming = self.files().expect(hash);
+        let _coming = self.files().announce(hash);
         match self.files().receive(size, pieces).await {
             Ok(received) if received == hash => Ok(()),
             Ok(_) => Err("its bytes have changed on the way".to_owned()),

@@ -1,13 +1,18 @@
-//! The avatars of users, as pictures that a browser can show.
+//! The avatars of users and rooms, as pictures that a browser can show.
 //!
-//! Users choose every byte of them, and also what type they claim. So only the first bytes say what a
+//! People choose every byte of them, and also what type they claim. So only the first bytes say what a
 //! picture is, and what is none of the known kinds is not sent.
+
+use std::sync::Arc;
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
 
-use crate::base::jid::Localpart;
+use crate::actions::pubsub::Photo;
+use crate::base::jid::{BareJid, Localpart};
 use crate::base::scopes::Area;
+use crate::state::pubsub::Item;
+use crate::state::rooms::Address;
 
 use super::fault::Result;
 use super::headers;
@@ -19,7 +24,7 @@ const SHOWN_MAX: u32 = 1024 * 1024;
 /// A browser that opens the picture by itself runs and loads nothing.
 const POLICY: &str = "default-src 'none'; sandbox";
 
-/// Sends the avatar of the user whom the query names.
+/// Sends the avatar of the user or the room that the query names.
 pub async fn response(call: &Call) -> HttpResponse {
     match picture(call).await {
         Ok(Some((kind, picture))) => headers::response(StatusCode::OK)
@@ -33,17 +38,41 @@ pub async fn response(call: &Call) -> HttpResponse {
 
 /// The type and the bytes.
 async fn picture(call: &Call) -> Result<Option<(&'static str, Vec<u8>)>> {
+    let photo = match call.query.get("room") {
+        "" => of_user(call).await?,
+        room => of_room(call, room).await?,
+    };
+    let picture = photo.and_then(|photo| photo.bytes());
+    Ok(picture.and_then(|picture| Some((kind(&picture)?, picture))))
+}
+
+async fn of_user(call: &Call) -> Result<Option<Photo>> {
     call.check(read(Area::Users))?;
     let Ok(name) = Localpart::parse(call.query.get("name")) else {
         return Ok(None);
     };
-    let item = call.state.pubsub.avatar(&name);
-    if item.is_none_or(|item| item.size > SHOWN_MAX) {
+    if !is_shown(call.state.pubsub.avatar(&name)) {
         return Ok(None);
     }
-    let photo = call.service().avatar(&call.state, &name).await?;
-    let picture = photo.and_then(|photo| photo.bytes());
-    Ok(picture.and_then(|picture| Some((kind(&picture)?, picture))))
+    Ok(call.service().avatar(&call.state, &name).await?)
+}
+
+async fn of_room(call: &Call, jid: &str) -> Result<Option<Photo>> {
+    call.check(read(Area::Rooms))?;
+    let jid = BareJid::parse(jid).ok();
+    let room = jid.and_then(|jid| Some((jid.to_domain(), jid.localpart()?)));
+    let Some((service, room)) = room else {
+        return Ok(None);
+    };
+    let address = Address { service, room };
+    if !is_shown(call.state.pubsub.vcard_of(&address)) {
+        return Ok(None);
+    }
+    Ok(call.service().room_picture(&call.state, &address).await?)
+}
+
+fn is_shown(item: Option<&Arc<Item>>) -> bool {
+    item.is_some_and(|item| item.size <= SHOWN_MAX)
 }
 
 /// The type of a picture by its first bytes.

@@ -68,12 +68,14 @@ pub async fn act(call: &Call) -> Result<Done> {
 }
 
 fn checked(check: &Check) -> Markup {
+    let is_good = check.steps.iter().all(|step| step.good);
     html! {
+        h2 { @if is_good { "The settings work" } @else { "Something has to be changed" } }
         div.scroll { table {
             thead { tr { th { "Step" } th { "What came of it" } } }
             tbody { @for step in &check.steps { tr {
                 td.keep { @if step.good { span.good { "● " } } @else { span.bad { "■ " } } (step.step) }
-                td { (step.says) }
+                td.rest { (step.says) }
             } } }
         } }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::base::jid::Localpart;
 use crate::state::files::File;
 
@@ -68,7 +68,7 @@ pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
 async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
     let (page, fields) = place(owner);
     let rows = |after: &str, words| {
-        let (last, words) = (after.parse().unwrap_or(u64::MAX), Wanted::new(words));
+        let (last, words) = (after.parse().unwrap_or(u64::MAX), Words::new(words));
         call.state.files.iter().rev().map(move |(number, file)| {
             let is_theirs = owner.is_none_or(|owner| file.owner == *owner);
             let fits = number < last && is_theirs && words.are_in([Some(&*file.name)]);

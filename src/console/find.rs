@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::actions::properties::registry::REGISTRY;
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::pubsub::service;
@@ -85,7 +85,7 @@ async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String
     let first = users.beginning(beginning, "").take(SHOWN_MAX);
     let mut names: Vec<Localpart> = first.map(|(name, _)| name.clone()).collect();
     if names.len() < SHOWN_MAX && !text.is_empty() {
-        let words = Wanted::new(text);
+        let words = Words::new(text);
         let others = users.beginning("", "");
         let others = others.map(|(name, user)| words.fits(name, user).then_some(name));
         look(others, |name| {

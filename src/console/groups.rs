@@ -6,7 +6,7 @@ use maud::html;
 use serde_json::Value;
 
 use crate::actions::groups::Description;
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::state::groups::Group;
 
 use super::fault::Result;
@@ -38,7 +38,7 @@ impl Row for (&Arc<str>, &Arc<Group>) {
 pub async fn show(call: &Call) -> Result<Shown> {
     let (groups, find) = (&call.state.groups, call.query.get("find"));
     let rows = |after: &str, words| {
-        let words = Wanted::new(words);
+        let words = Words::new(words);
         let groups = groups.beginning("", after);
         groups.map(move |(name, group)| {
             let texts = [Some(&**name), group.description.as_deref()];

@@ -12,11 +12,12 @@ use maud::{Markup, html};
 use tokio::runtime::Handle;
 
 use crate::actions::Caller;
-use crate::actions::import::Import;
+use crate::actions::import::{Done as Tallies, Import};
 use crate::import::{Dump, Options, Problem, Report, SecurityFile};
 
 use super::Console;
 use super::fault::{Fault, Result};
+use super::moved;
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::upload::receive;
@@ -37,8 +38,8 @@ enum Step {
     Read(Arc<Upload>, Arc<Report>),
     /// The text says how far it is.
     Runs(String),
-    /// The text says what became of it.
-    Over(String),
+    /// What became of it, or why it has stopped.
+    Over(Arc<std::result::Result<Tallies, String>>),
 }
 
 /// A dump that a browser has sent. It is gone with its file.
@@ -82,7 +83,7 @@ impl Upload {
         dump.map_err(named)
     }
 
-    fn import(&self, console: &Console, caller: &Caller) -> std::result::Result<String, String> {
+    fn import(&self, console: &Console, caller: &Caller) -> std::result::Result<Tallies, String> {
         let dump = self.dump()?;
         let (total, moving) = (dump.messages, &console.moving);
         let mut import = Import {
@@ -100,8 +101,7 @@ impl Upload {
             taken.map_err(|error| Problem::Taker(Box::new(error)))
         };
         let done = dump.deliver(self.name.clone(), &|file| Box::new(file), &mut send);
-        done.map(|done| done.to_string())
-            .map_err(|error| error.to_string())
+        done.map_err(|error| error.to_string())
     }
 }
 
@@ -116,13 +116,12 @@ pub fn section() -> Markup {
 pub async fn show(call: &Call) -> Result<Shown> {
     let main = match call.console.moving.step() {
         Step::Nothing => choose(call),
+        Step::Over(_) if call.query.has("again") => choose(call),
         Step::Read(upload, report) => html! {
             h1 { (upload.name) }
-            pre { (report.to_string()) }
+            (moved::report(&report))
             @if report.is_undecided() { p { "It can be imported all the same, as far as that goes." } }
-            @if call.viewer.who.name.as_str() == "admin" {
-                p { "The account " code { "admin" } " gets the password that it has in Openfire. Log in again with that one." }
-            }
+            (own_password(call))
             div.tools {
                 (call.form("act", "import", "import", call.button("main", "Import")))
                 (call.act("import", "forget", &[], "Take another file"))
@@ -152,7 +151,17 @@ fn choose(call: &Call) -> Markup {
             }
             label for="dump" { "Dump" }
             input id="dump" name="dump" type="file" required;
+            (own_password(call))
             (call.button("main", "Read it"))
+        }
+    }
+}
+
+/// Warns the one whom an import logs out.
+fn own_password(call: &Call) -> Markup {
+    html! {
+        @if call.viewer.who.name.as_str() == "admin" {
+            p { "An import gives the account " code { "admin" } " the password that it has in Openfire. Log in again with that one." }
         }
     }
 }
@@ -166,7 +175,13 @@ fn own_name(call: &Call) -> String {
 fn running(step: &Step) -> Markup {
     match step {
         Step::Runs(text) => html! { p { (text) "…" } },
-        Step::Over(text) => html! { pre { (text) } p { a href="users" { "To the users" } } },
+        Step::Over(done) => html! {
+            @match &**done {
+                Ok(done) => (moved::outcome(done)),
+                Err(error) => p { "This has stopped: " (error) ". The same import goes on where it was." },
+            }
+            p { a href="users" { "To the users" } " · " a href="import?again=yes" { "Import again" } }
+        },
         Step::Nothing | Step::Read(..) => html! { p { a href="import" { "Go on" } } },
     }
 }
@@ -200,10 +215,7 @@ fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
     console.moving.set(Step::Runs("Beginning".into()));
     let work = move || {
         let done = upload.import(&console, &caller);
-        let text = done.unwrap_or_else(|error| {
-            format!("The import has stopped: {error}\n\nThe same import goes on where it was.")
-        });
-        console.moving.set(Step::Over(text));
+        console.moving.set(Step::Over(Arc::new(done)));
     };
     let begun = thread::Builder::new().name("import".into()).spawn(work);
     begun.map_err(|error| {

@@ -43,10 +43,11 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
     let scopes = rights.scopes.iter().map(ToString::to_string);
     html! {
         tr id=(call.row(id("key", name))) {
-            td.keep { b { (name) } }
+            td.keep { b { (name) } @if let Some(by) = &key.by { br; span.quiet { "by " (by) } } }
             td { (scopes.collect::<Vec<_>>().join(", ")) @if !rights.addresses.is_empty() { br; span.quiet { "from " (rights.addresses) } } }
             td {
                 @match rights.expires {
+                    _ if key.is_paused => span.bad { "paused: the user is locked" },
                     Some(end) if rights.are_over(Timestamp::now()) => span.bad { "ended " (last_day(end)) },
                     Some(end) => (last_day(end)),
                     None => "none",

@@ -33,6 +33,7 @@ mod layout;
 mod listing;
 mod live;
 mod login;
+mod moved;
 mod node;
 mod overview;
 mod pages;

@@ -40,7 +40,7 @@ fn need(page: &str, action: &str) -> Need {
         ("user", "erase") => write(Area::Privacy),
         ("export", _) => read(Area::Privacy),
         ("user", "join") => write(Area::Groups),
-        ("user", "unpublish") => write(Area::PubSub),
+        ("user", "unpublish") | ("room", "remove-picture") => write(Area::PubSub),
         ("user", "end-device" | "end-devices") => write(Area::Sessions),
         ("user", "add-contact" | "remove-contact") => write(Area::Rosters),
         ("backup", _) => read(Area::Backup),

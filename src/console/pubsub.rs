@@ -100,7 +100,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let jid = service(call.service().domain());
     let title = jid.map_or_else(|| "Pubsub service".to_owned(), |jid| jid.to_string());
     let content = content(call, &Place::of_service()).await?;
-    let main = html! { h1 { (title) } (content) };
+    let main = html! { h1 { (title) " " small { "publish-subscribe" } } (content) };
     Ok(Shown::new(title, main))
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use maud::{Markup, html};
 
+use crate::actions::pubsub::pictures_of;
 use crate::actions::rooms::{GrantOptions, Named, NamedRoom};
 use crate::base::jid::{BareJid, Resource};
 use crate::base::scopes::Area;
@@ -86,11 +87,14 @@ pub async fn show(call: &Call) -> Result<Shown> {
         "people" => affiliations(call, &jid, room),
         "words" => words(room),
         "history" => audit::about(call, &address.room).await?,
-        _ => inside(call, &jid, room),
+        _ => inside(call, &address, room),
     };
     let subject = room.subject.as_ref().map(|subject| subject.text.as_ref());
     let main = html! {
-        h1 { (address.room) " " small { (address.service) " " (rooms::rights(room)) } }
+        h1 {
+            @if has_picture(call, &address) { img.avatar src=(link("avatar", &[("room", &jid)])) alt=""; " " }
+            (address.room) " " small { (address.service) " " (rooms::rights(room)) }
+        }
         @if let Some(subject) = subject { p { "Subject: " (subject) } }
         (tabs)
         (content)
@@ -98,7 +102,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(Shown::new(format!("{} · Rooms", address.room), main))
 }
 
-fn inside(call: &Call, jid: &BareJid, room: &Room) -> Markup {
+fn has_picture(call: &Call, address: &Address) -> bool {
+    pictures_of(&call.state, address).next().is_some()
+}
+
+fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
+    let jid = &address.jid();
     let occupants = room.occupants();
     let may_change = call.may_send("room", "role");
     let table = html! {
@@ -134,7 +143,10 @@ fn inside(call: &Call, jid: &BareJid, room: &Room) -> Markup {
             input type="text" name="why" value=(call.filled("why", "")) aria-label="Words to go with it" placeholder="Words to go with it" maxlength="1000" autocomplete="off";
             (call.button("", "Invite"))
         }))
-        @if may_change { div.tools { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } } }
+        div.tools {
+            @if has_picture(call, address) { (call.act("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
+            @if may_change { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } }
+        }
     }
 }
 
@@ -311,6 +323,12 @@ pub async fn act(call: &Call) -> Result<Done> {
                 ("affiliation", old.as_str()),
             ];
             Ok(Done::said(page, text).or_undo("Undo", "room", "grant", &fields))
+        }
+        "remove-picture" => {
+            let (address, _) = room.find(&call.state)?;
+            service.remove_room_vcard(&caller, address).await?;
+            let text = format!("The picture of {name} is removed.");
+            Ok(Done::said(page, text))
         }
         "destroy" if call.form.get("typed").trim() != name => Err(Fault::wrong(format!(
             "The name that you typed is not {name}."

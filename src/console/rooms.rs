@@ -5,7 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::actions::rooms::{Affiliates, Form};
 use crate::base::jid::{Domain, Localpart};
 use crate::state::rooms::{Address, Role, Room, Settings};
@@ -66,7 +66,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     };
     let find = call.query.get("find");
     let rows = |after: &str, words| {
-        let words = Wanted::new(words);
+        let words = Words::new(words);
         let rooms = call.state.rooms.beginning(service, "", after);
         rooms.map(move |(name, room)| {
             let texts = [Some(name.as_str()), room.settings.natural_name.as_deref()];

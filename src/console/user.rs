@@ -80,7 +80,14 @@ pub async fn show(call: &Call) -> Result<Shown> {
 fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
     let [full, mail] = [&user.name, &user.email].map(|text| text.as_deref().unwrap_or_default());
     let may_change = rights::may_change(call, name, user);
-    let may_edit = may_change && call.may_send("user", "edit");
+    // The directory refuses what is changed there.
+    let entry = user.entry.as_ref();
+    let entry = entry.filter(|_| call.state.properties.has_directory());
+    let may_edit = may_change && entry.is_none() && call.may_send("user", "edit");
+    let may_unlock = may_change && entry.is_none_or(|entry| !entry.is_closed());
+    let may_delete = may_change && entry.is_none_or(|entry| entry.gone.is_some());
+    let has_own_avatar =
+        call.state.pubsub.avatar(name).is_some() && entry.is_none_or(|entry| entry.photo.is_none());
     let about = [("name", name.as_str())];
     let is_locked = call.state.lockouts.contains(name);
     html! {
@@ -92,20 +99,22 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             }
             div { dt { "Created" } dd { (time(user.created)) } }
             div { dt { "Last changed" } dd { (time(user.modified)) } }
+            @if let Some(at) = call.state.sessions.last_seen(name) { div { dt { "Last online" } dd { (time(at)) } } }
             @if let Some(entry) = &user.entry {
                 div { dt { "Comes from the directory" } dd.mono { (entry.dn) } }
                 @if let Some(gone) = entry.gone { div { dt { "Has left it" } dd { (time(gone)) } } }
             }
         }
         div.tools {
-            @if may_change && is_locked { (call.act("user", "unlock", &about, "Unlock")) }
+            @if may_unlock && is_locked { (call.act("user", "unlock", &about, "Unlock")) }
             @if may_change && !is_locked { (call.act("user", "lock", &about, "Lock")) }
             (call.act("sessions", "end-all", &about, "End all sessions"))
-            @if may_change && call.state.pubsub.avatar(name).is_some() { (call.act("user", "remove-avatar", &about, "Remove the avatar")) }
+            @if may_change && has_own_avatar { (call.act("user", "remove-avatar", &about, "Remove the avatar")) }
             (call.act("export", "export", &about, "Download all data"))
-            @if may_change && call.may_send("user", "delete") { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
+            @if may_delete && call.may_send("user", "delete") { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
-        @if may_change { (changes(call, name, user, [full, mail])) }
+        @if entry.is_some() { p.quiet { "Name, mail and password are changed in the directory." } }
+        @if may_change && entry.is_none() { (changes(call, name, user, [full, mail])) }
         @if !user.properties.is_empty() {
             h2 { "Properties" }
             div.scroll { table {

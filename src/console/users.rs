@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use serde_json::{Value, json};
 
 use crate::actions::credentials::is_admin;
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::actions::users::Account;
 use crate::base::jid::Localpart;
 use crate::base::scopes::Area;
@@ -54,7 +54,7 @@ impl Row for (&Localpart, &Arc<User>) {
 pub async fn show(call: &Call) -> Result<Shown> {
     let (users, find) = (&call.state.users, call.query.get("find"));
     let rows = |after: &str, words| {
-        let words = Wanted::new(words);
+        let words = Words::new(words);
         let users = users.beginning("", after);
         users.map(move |(name, user)| words.fits(name, user).then_some((name, user)))
     };

@@ -9,12 +9,20 @@ use crate::actions::import::line::{Item, Line, Node};
 const ITEMS: usize = 100;
 const BYTES: usize = 256 << 10;
 
+/// What can be large, in the order in which it came.
+pub type Documents = Spool<(), Line>;
+
+/// Gives them away.
+pub fn give(documents: Documents, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    documents.sorted()?.try_for_each(|document| take(document?))
+}
+
 pub struct Belongings {
     /// Without their items.
     nodes: Vec<Node>,
     /// By the number of the node, and the time.
     items: Spool<(u64, i64), (u64, Item)>,
-    documents: Spool<(), Line>,
+    documents: Documents,
 }
 
 impl Belongings {
@@ -58,8 +66,6 @@ impl Belongings {
             }
             take(Line::Node(Box::new(line)))?;
         }
-        self.documents
-            .sorted()?
-            .try_for_each(|document| take(document?))
+        give(self.documents, take)
     }
 }

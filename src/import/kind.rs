@@ -46,11 +46,10 @@ const OTHERS: [(&[u8], &str); 12] = [
         b"SQLite format 3",
         "is a database of SQLite, which Openfire does not use",
     ),
-    (
-        b"TAPE",
-        "is a backup of SQL Server: only PostgreSQL, MySQL and the embedded database can be read",
-    ),
+    (b"TAPE", SQL_SERVER),
 ];
+const SQL_SERVER: &str =
+    "is of SQL Server: only dumps of PostgreSQL, MySQL and the embedded database can be read";
 /// What a text with SQL has near its beginning.
 const SQL: [&str; 8] = [
     "create table",
@@ -62,16 +61,30 @@ const SQL: [&str; 8] = [
     "set statement_timeout",
     "create database",
 ];
-/// What only MySQL and MariaDB write.
-const MYSQL: [&str; 8] = [
-    "-- mysql",
-    "-- mariadb",
-    "mysqldump",
+/// What only dumps of MySQL and MariaDB have. Other databases do not keep capital letters in the names
+/// of columns, of which nearly every table of Openfire has some.
+const MYSQL: [&str; 13] = [
+    "-- MySQL",
+    "-- MariaDB",
     "/*!",
-    "/*m!",
-    "phpmyadmin",
-    "engine=",
+    "/*M!",
+    "phpMyAdmin",
+    "ENGINE=",
     "`",
+    "groupName",
+    "conversationID",
+    "serviceID",
+    "roomID",
+    "propValue",
+    "storedKey",
+];
+/// What only others have.
+const NO_MYSQL: [&str; 5] = [
+    "PostgreSQL database",
+    "FROM stdin;",
+    " public.",
+    "\"public\".",
+    ".dbo.",
 ];
 
 impl Kind {
@@ -98,7 +111,8 @@ impl Kind {
         if start.get(257..262) == Some(b"ustar") {
             return Err(says("is a tar archive: unpack it first"));
         }
-        let text = String::from_utf8_lossy(&start[..start.len().min(64 << 10)]).to_lowercase();
+        let given = String::from_utf8_lossy(&start[..start.len().min(64 << 10)]);
+        let text = given.to_lowercase();
         if text.trim_start().starts_with('<') {
             return of_xml(&text).map_err(says);
         }
@@ -110,15 +124,26 @@ impl Kind {
                 "is a dump of ejabberd's own database: make XEP-0227 of it with ejabberdctl export_piefxis DIR",
             ));
         }
+        if text.contains("[dbo].") {
+            return Err(says(SQL_SERVER));
+        }
         if !SQL.iter().any(|words| text.contains(words)) {
             return Err(says(
                 "is no dump: pg_dump and mysqldump make one, and so does the folder embedded-db of Openfire",
             ));
         }
-        let is_postgres = text.contains("postgresql database") || text.contains("from stdin;");
-        let is_mysql = !is_postgres && MYSQL.iter().any(|words| text.contains(words));
-        Ok(Self::Sql { is_mysql })
+        Ok(Self::Sql {
+            is_mysql: is_mysql(&given),
+        })
     }
+}
+
+/// Whether a backslash in a text is an escape. What comes first decides: people write about databases,
+/// too.
+fn is_mysql(text: &str) -> bool {
+    let first = |marks: &[&str]| marks.iter().filter_map(|mark| text.find(mark)).min();
+    let other = first(&NO_MYSQL).unwrap_or(usize::MAX);
+    first(&MYSQL).is_some_and(|mark| mark < other)
 }
 
 fn of_xml(text: &str) -> std::result::Result<Kind, &'static str> {
@@ -156,9 +181,19 @@ fn of_folder(folder: &Path) -> Result<Kind> {
             folder.display()
         )));
     }
-    let mut places = fs::read_dir(folder)?.flatten();
+    let places: Vec<_> = fs::read_dir(folder)?.flatten().collect();
+    let is_sql = |file: &Path| file.extension().is_some_and(|extension| extension == "sql");
+    if places.iter().any(|place| is_sql(&place.path())) {
+        return Err(Problem::new(format!(
+            "{} has a file for each table: make one of them with cat {0}/*.sql > openfire.sql",
+            folder.display()
+        )));
+    }
     // Prosody writes the dots of a domain so.
-    if places.any(|place| place.file_name().to_string_lossy().contains("%2e")) {
+    if places
+        .iter()
+        .any(|place| place.file_name().to_string_lossy().contains("%2e"))
+    {
         return Err(Problem::new(format!(
             "{} is the data of Prosody: make XEP-0227 of it with prosody-migrator",
             folder.display()
@@ -168,4 +203,39 @@ fn of_folder(folder: &Path) -> Result<Kind> {
         "{} has neither openfire.script nor files of XEP-0227",
         folder.display()
     )))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tools_without_a_name_are_known_by_how_they_write() {
+        for (text, expected) in [
+            (
+                "INSERT INTO openfire.ofUser (username,storedKey) VALUES",
+                true,
+            ),
+            (
+                "CREATE TABLE \"ofGroup\" (\n  \"groupName\" varchar(50)",
+                true,
+            ),
+            (
+                "insert into public.ofuser (username) values ('`storedKey`')",
+                false,
+            ),
+            ("CREATE TABLE \"public\".\"ofuser\" (\n \"username\"", false),
+            (
+                "INSERT INTO openfire.dbo.ofUser (username,storedKey)",
+                false,
+            ),
+            (
+                "-- MySQL dump\nINSERT INTO `x` VALUES ('FROM stdin;')",
+                true,
+            ),
+            ("-- Adminer 4.8.1 PostgreSQL 15.5 dump", false),
+        ] {
+            assert_eq!(is_mysql(text), expected, "{text}");
+        }
+    }
 }

@@ -37,7 +37,7 @@ use kind::Kind;
 pub use parts::{Part, Parts};
 pub use passwords::SecurityFile;
 pub use problem::{Problem, Result};
-pub use report::Report;
+pub use report::{Lines, Report, Section};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -96,11 +96,14 @@ impl Dump {
         let days = Xmpp::default().archive_days;
         let begin = Timestamp::now().earlier(DAY * days);
         if let Some(oldest) = tally.oldest.filter(|oldest| *oldest < begin) {
-            let since = oldest.to_stamp();
+            let age = Timestamp::now()
+                .since_epoch()
+                .saturating_sub(oldest.since_epoch());
+            let age = age.as_secs().div_ceil(DAY.as_secs());
             let why = format!(
-                "stay in the archive only if archive_days in hearth.toml is more than {days}, or 0, before the import"
+                "leave the archive, unless archive_days in hearth.toml is raised before the import: the oldest needs {age}, and 0 keeps all"
             );
-            report.lose(format!("messages since {since}"), why);
+            report.lose(format!("messages older than {days} days"), why);
         }
         Ok(Self {
             report,

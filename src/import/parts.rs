@@ -71,10 +71,11 @@ impl Parts {
             | Line::Vcard(_)
             | Line::Private(_)
             | Line::Blocks(_)
+            | Line::Seen(_)
             | Line::Node(_) => Part::Users,
             Line::Roster(_) => Part::Contacts,
             Line::Group(_) => Part::Groups,
-            Line::Service(_) | Line::Room(_) | Line::Retired(_) => Part::Rooms,
+            Line::Service(_) | Line::Room(_) | Line::Retired(_) | Line::RoomVcard(_) => Part::Rooms,
             Line::Message(message) if message.waits => Part::Messages,
             Line::Message(_) => Part::History,
             Line::Property(_) => Part::Settings,

@@ -1,7 +1,7 @@
 //! What comes over, what does not and why, and what must be decided first.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt::{self, Write};
+use std::fmt;
 
 use serde_json::{Value, json};
 
@@ -31,14 +31,60 @@ impl Notes {
         self.all.iter().map(note).collect()
     }
 
-    fn write(&self, out: &mut impl Write) -> fmt::Result {
-        for (why, what) in self.all.iter().take(SHOWN) {
-            writeln!(out, "  {}: {why}", shortened(what.iter()))?;
+    fn lines(&self) -> Lines {
+        let note = |(why, what): &(String, BTreeSet<String>)| (shortened(what.iter()), why.clone());
+        Lines::Notes {
+            shown: self.all.iter().take(SHOWN).map(note).collect(),
+            more: self.all.len().saturating_sub(SHOWN),
         }
-        match self.all.len().saturating_sub(SHOWN) {
-            0 => Ok(()),
-            more => writeln!(out, "  and {more} more, which --json shows"),
+    }
+}
+
+/// A part of the report for people.
+pub struct Section {
+    pub title: &'static str,
+    pub lines: Lines,
+}
+
+pub enum Lines {
+    /// How many there are, and of what.
+    Counts(Vec<(u64, String)>),
+    /// Names, and what is said of them.
+    Notes {
+        shown: Vec<(String, String)>,
+        /// How many others there are.
+        more: usize,
+    },
+}
+
+impl Lines {
+    fn is_empty(&self) -> bool {
+        match self {
+            Self::Counts(counts) => counts.is_empty(),
+            Self::Notes { shown, .. } => shown.is_empty(),
         }
+    }
+}
+
+impl fmt::Display for Section {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}", self.title)?;
+        match &self.lines {
+            Lines::Counts(counts) => {
+                for (count, what) in counts {
+                    writeln!(f, "  {count:>8} {what}")?;
+                }
+            }
+            Lines::Notes { shown, more } => {
+                for (what, why) in shown {
+                    writeln!(f, "  {what}: {why}")?;
+                }
+                if *more > 0 {
+                    writeln!(f, "  and {more} more, which --json shows")?;
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -114,6 +160,26 @@ impl Report {
         })
     }
 
+    /// What must be decided first, if anything.
+    pub fn to_decide(&self) -> Option<Section> {
+        let lines = self.decisions.lines();
+        let title = "To be decided first";
+        (!lines.is_empty()).then_some(Section { title, lines })
+    }
+
+    /// What comes over, and what does not.
+    pub fn sections(&self) -> impl Iterator<Item = Section> {
+        let counts = self.counts.iter().filter(|(_, count)| **count > 0);
+        let counts = counts.map(|(kind, count)| (*count, (*kind).to_owned()));
+        let all = [
+            ("Comes over", Lines::Counts(counts.collect())),
+            ("Passwords", Lines::Counts(self.passwords.counts())),
+            ("Does not come over, or not as it was", self.lost.lines()),
+        ];
+        let all = all.into_iter().filter(|(_, lines)| !lines.is_empty());
+        all.map(|(title, lines)| Section { title, lines })
+    }
+
     /// For the audit log.
     pub fn lines(&self) -> Vec<String> {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
@@ -122,45 +188,34 @@ impl Report {
     }
 }
 
+impl Passwords {
+    fn counts(&self) -> Vec<(u64, String)> {
+        let names = shortened(self.none.iter());
+        let all = [
+            (self.readable + self.keys, "accounts keep theirs".to_owned()),
+            (
+                self.weak,
+                "of them go on with SCRAM-SHA-1 until they get a new password, or log in with PLAIN"
+                    .to_owned(),
+            ),
+            (
+                self.none.len() as u64,
+                format!("have none, so nobody can log in there until they get one: {names}"),
+            ),
+        ];
+        all.into_iter().filter(|(count, _)| *count > 0).collect()
+    }
+}
+
 /// For people.
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.decisions.all.is_empty() {
-            f.write_str("To be decided first\n")?;
-            self.decisions.write(f)?;
-            f.write_str("\n")?;
+        if let Some(section) = self.to_decide() {
+            writeln!(f, "{section}")?;
         }
         writeln!(f, "{}, {}", self.server, self.domain)?;
-        f.write_str("\nComes over\n")?;
-        for (kind, count) in self.counts.iter().filter(|(_, count)| **count > 0) {
-            writeln!(f, "  {count:>8} {kind}")?;
-        }
-        let Passwords {
-            readable,
-            keys,
-            weak,
-            none,
-        } = &self.passwords;
-        if readable + keys > 0 {
-            f.write_str("\nPasswords\n")?;
-            writeln!(f, "  {:>8} accounts keep theirs", readable + keys)?;
-        }
-        if *weak > 0 {
-            writeln!(
-                f,
-                "  {weak:>8} of them go on with SCRAM-SHA-1 until they get a new password, or log in with PLAIN"
-            )?;
-        }
-        if !none.is_empty() {
-            let (count, names) = (none.len(), shortened(none.iter()));
-            writeln!(
-                f,
-                "  {count:>8} have none, so nobody can log in there until they get one: {names}"
-            )?;
-        }
-        if !self.lost.all.is_empty() {
-            f.write_str("\nDoes not come over, or not as it was\n")?;
-            self.lost.write(f)?;
+        for section in self.sections() {
+            write!(f, "\n{section}")?;
         }
         Ok(())
     }

@@ -126,7 +126,7 @@ impl FileStore {
     }
 
     /// Notes that a file is on its way, until the result is dropped.
-    pub fn expect(&self, hash: FileHash) -> Coming {
+    pub fn announce(&self, hash: FileHash) -> Coming {
         self.coming().push(hash);
         Coming(self.clone(), hash)
     }

@@ -13,6 +13,7 @@ use super::request::{Answer, Call, DONE};
 use super::rights;
 use crate::actions::{Invalid, ServiceError};
 use crate::base::clock::Timestamp;
+use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
 use crate::state::Refusal;
 use crate::state::keys::Key;
@@ -143,6 +144,8 @@ fn entity(name: &str, key: &Key) -> Value {
     entity["rate"] = rate.into();
     entity["created"] = key.created.to_stamp().into();
     entity["used"] = key.used.map(Timestamp::to_stamp).into();
+    entity["assistant"] = key.by.as_ref().map(Localpart::as_str).into();
+    entity["paused"] = key.is_paused.into();
     entity["oldSecretUntil"] = overlap.map(Timestamp::to_stamp).into();
     entity
 }

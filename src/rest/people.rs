@@ -7,7 +7,7 @@ use super::entities::{People, Person};
 use super::request::error::Result;
 use super::request::{Answer, Call, listing};
 use super::users::{has_property, local, properties, unknown};
-use crate::actions::people::Wanted;
+use crate::actions::people::Words;
 use crate::base::jid::Localpart;
 use crate::state::State;
 use crate::state::users::User;
@@ -16,7 +16,7 @@ use crate::state::users::User;
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let (wanted, has_property) = (
-        Wanted::new(call.query.get("search").unwrap_or_default()),
+        Words::new(call.query.get("search").unwrap_or_default()),
         has_property(&call),
     );
     let only_weak = call.query.flag("withoutSha256");

@@ -107,7 +107,10 @@ impl Authority {
     fn rights<'f>(&self, facts: &'f Facts, cx: &Context) -> Result<Option<&'f Rights>, Refusal> {
         let (rights, gone) = match self {
             Self::Full | Self::Stranger => return Ok(None),
-            Self::Key(name) => (facts.key(name).map(|key| &key.rights), Refusal::KeyRevoked),
+            Self::Key(name) => {
+                let key = facts.key(name).filter(|key| !key.is_paused);
+                (key.map(|key| &key.rights), Refusal::KeyRevoked)
+            }
             Self::Assistant(name) => {
                 let user = facts.user(name).filter(|_| !facts.is_locked(name));
                 (

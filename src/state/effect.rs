@@ -8,7 +8,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::CollectionId::{
-    self, Audit, Blocks, Changes, Devices, Files, Groups, Jobs, Lockouts, Logins, Messages,
+    self, Audit, Blocks, Changes, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins, Messages,
     Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
 };
 use super::Mark;
@@ -18,6 +18,7 @@ use super::devices::DeviceLogin;
 use super::jobs::Progress;
 use super::messages::{Message, Place};
 use super::pubsub::{Host, Revision, Split};
+use super::rights::Rights;
 use super::rooms::{Address, GroupchatMessage};
 use super::sessions::{Departure, EndReason, Session};
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
@@ -32,6 +33,7 @@ pub enum Effect {
         to: Localpart,
     },
     UserLocked(Localpart),
+    UserUnlocked(Localpart),
     PasswordChanged(Localpart),
     /// The administrators were others before.
     AdminsChanged {
@@ -40,6 +42,11 @@ pub enum Effect {
     },
     /// Somebody is no assistant any more.
     Dismissed(Localpart),
+    /// An assistant has these rights from now on.
+    Entrusted {
+        user: Localpart,
+        rights: Arc<Rights>,
+    },
     SessionsEnded {
         sessions: Vec<Arc<Session>>,
         reason: EndReason,
@@ -79,7 +86,8 @@ pub enum Effect {
         service: Domain,
         name: String,
     },
-    /// A room has a message for a name of this server. Who blocks the room does not get it.
+    /// A room or the server has a message for a name of this server. Who blocks the sender does not get
+    /// it.
     MessageOffered(Arc<Message>),
     /// A message is for a name of this server, which may have an account.
     MessageSent(Arc<Message>),
@@ -149,6 +157,8 @@ pub enum Effect {
     ItemsRevised {
         host: Host,
         revision: Arc<Revision>,
+        /// Whether nothing that the account has published or set stands against it.
+        overrules: bool,
     },
     /// A user has another picture, or none any more. This is its SHA-1.
     AvatarChanged {
@@ -197,14 +207,15 @@ impl Effect {
         match self {
             Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
                 Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
-                Sessions, Logins, PubSub, Devices, Files,
+                Sessions, Logins, PubSub, Devices, Files, Keys,
             ],
-            Self::UserLocked(_) => &[Sessions, Logins, Devices],
+            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys],
+            Self::UserUnlocked(_) | Self::Entrusted { .. } => &[Keys],
             Self::Expelled(_) => &[Sessions, Logins],
             Self::ClosedByDirectory { .. } => &[Lockouts],
             Self::PasswordChanged(_) => &[Logins, Devices],
-            Self::Dismissed(_) => &[Logins],
-            Self::AdminsChanged { .. } => &[Users, Logins],
+            Self::Dismissed(_) => &[Logins, Keys],
+            Self::AdminsChanged { .. } => &[Users, Logins, Keys],
             Self::NodeGone { .. } | Self::DevicesEnded { .. } => &[Sessions],
             Self::GroupChanged { .. } => &[Sessions, Properties],
             Self::DeviceLoggedIn { .. } => &[Devices],

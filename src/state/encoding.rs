@@ -6,6 +6,9 @@ use serde::de::DeserializeOwned;
 
 use crate::base::formats::{self, NEWEST, OLDEST};
 
+/// Most entries and records are no longer than this.
+const USUAL_BYTES: usize = 256;
+
 /// Bytes that cannot be read, or a value that cannot be written.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
@@ -30,7 +33,9 @@ pub enum DecodeError {
 /// The format is not known, or has no place for the value.
 pub fn encode<T: Serialize>(format: u8, value: &T) -> Result<Vec<u8>, DecodeError> {
     check(format)?;
-    formats::within(format, || postcard::to_extend(value, vec![format])).map_err(|error| {
+    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    bytes.push(format);
+    formats::within(format, || postcard::to_extend(value, bytes)).map_err(|error| {
         formats::take_missing().map_or_else(
             || DecodeError::Damaged(error.to_string()),
             DecodeError::Needs,

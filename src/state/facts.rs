@@ -58,6 +58,8 @@ pub enum Question {
     HasDirectory,
     /// Whether the people of this group are administrators.
     IsAdminGroup(String),
+    /// What new accounts are told.
+    Welcome,
 }
 
 impl Question {
@@ -74,7 +76,7 @@ impl Question {
             Self::Session(_) | Self::SessionsOf(_) => CollectionId::Sessions,
             Self::IsUp(..) => CollectionId::Nodes,
             Self::IsBlocked { .. } => CollectionId::Blocks,
-            Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) => {
+            Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) | Self::Welcome => {
                 CollectionId::Properties
             }
             Self::Key(_) => CollectionId::Keys,
@@ -99,6 +101,7 @@ pub enum Answer {
     Sessions(Vec<Arc<Session>>),
     Key(Option<Arc<Key>>),
     Content(Option<Vec<u8>>),
+    Text(Option<String>),
     /// The question was for another collection.
     Unknown,
 }
@@ -203,6 +206,14 @@ impl Facts {
     pub fn content(&self, item: &Item) -> Option<&[u8]> {
         match self.get(&Question::Content(item.clone())) {
             Answer::Content(content) => content.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// See [`Question::Welcome`].
+    pub fn welcome(&self) -> Option<&str> {
+        match self.get(&Question::Welcome) {
+            Answer::Text(text) => text.as_deref(),
             _ => None,
         }
     }

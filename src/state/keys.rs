@@ -11,9 +11,10 @@ use subtle::ConstantTimeEq;
 use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::rights::Rights;
-use super::{Answer, Collection, Context, Facts, Item, Output, Question, Records, Refusal};
+use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
 use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
+use crate::base::jid::Localpart;
 
 /// How many keys there can be.
 pub const KEYS_MAX: usize = 1000;
@@ -44,6 +45,12 @@ pub struct Key {
     /// When it was last used. Nodes tell this from time to time.
     #[serde(with = "Since::<2>")]
     pub used: Option<Timestamp>,
+    /// The assistant who has its secret. The key loses what he loses.
+    #[serde(with = "Since::<2>")]
+    pub by: Option<Localpart>,
+    /// Whether that account is locked. Meanwhile the key cannot be used.
+    #[serde(with = "Since::<2>")]
+    pub is_paused: bool,
 }
 
 impl Key {
@@ -52,6 +59,11 @@ impl Key {
         let is = |own: &Digest| bool::from(own.0.ct_eq(&secret.0));
         let former = self.former.as_ref().filter(|(_, end)| at < *end);
         is(&self.secret) || former.is_some_and(|(former, _)| is(former))
+    }
+
+    /// Somebody answers for the key from now on: this assistant, or administrators.
+    fn pass_to(&mut self, by: Option<Localpart>) {
+        (self.by, self.is_paused) = (by, false);
     }
 
     /// Without its last use, which is no change of it.
@@ -75,16 +87,23 @@ pub enum Command {
         name: String,
         rights: Rights,
         secret: Digest,
+        /// See [`Key::by`].
+        #[serde(with = "Since::<2>")]
+        by: Option<Localpart>,
     },
     Update {
         name: String,
         rights: Rights,
+        #[serde(with = "Since::<2>")]
+        by: Option<Localpart>,
     },
     /// Gives a key another secret. The old one counts until this time.
     Rotate {
         name: String,
         secret: Digest,
         until: Timestamp,
+        #[serde(with = "Since::<2>")]
+        by: Option<Localpart>,
     },
     Delete(String),
     /// The key is in use. Nothing happens if there is none.
@@ -113,6 +132,25 @@ impl Keys {
             None => return Err(Refusal::KeyNotFound(name)),
         }
         Ok(())
+    }
+
+    /// Changes the keys for which an assistant answers.
+    fn change_those_of(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
+        let of_him = self.iter().filter(|(_, key)| key.by.as_ref() == Some(by));
+        let names: Vec<String> = of_him.map(|(name, _)| name.clone()).collect();
+        for name in &names {
+            if let Some(key) = self.by_name.get_mut(name) {
+                change(Arc::make_mut(key));
+            }
+        }
+    }
+
+    /// Somebody can do nothing more, and whoever has his name one day is somebody else.
+    fn end_those_of(&mut self, by: &Localpart, at: Timestamp) {
+        self.change_those_of(by, |key| {
+            key.rights.end(at);
+            key.pass_to(None);
+        });
     }
 }
 
@@ -145,6 +183,7 @@ impl Collection for Keys {
                 name,
                 rights,
                 secret,
+                by,
             } => {
                 let key = Key {
                     rights,
@@ -152,17 +191,27 @@ impl Collection for Keys {
                     secret,
                     former: None,
                     used: None,
+                    by,
+                    is_paused: false,
                 };
                 self.by_name.insert(name, Arc::new(key));
             }
-            Command::Update { name, rights } => self.change(name, |key| key.rights = rights)?,
+            Command::Update { name, rights, by } => self.change(name, |key| {
+                // An assistant answers for what he brings back.
+                if by.is_none() || key.rights.are_over(cx.at) {
+                    key.pass_to(by);
+                }
+                key.rights = rights;
+            })?,
             Command::Rotate {
                 name,
                 secret,
                 until,
+                by,
             } => self.change(name, |key| {
                 key.former = Some((key.secret, until));
                 key.secret = secret;
+                key.pass_to(by);
             })?,
             Command::Delete(name) => {
                 let gone = self.by_name.remove(&name);
@@ -176,6 +225,28 @@ impl Collection for Keys {
             }
         }
         Ok(Output::default())
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::Entrusted { user, rights } => {
+                self.change_those_of(&user, |key| key.rights.narrow(&rights, cx.at));
+            }
+            Effect::UserLocked(user) => self.change_those_of(&user, |key| key.is_paused = true),
+            Effect::UserUnlocked(user) => self.change_those_of(&user, |key| key.is_paused = false),
+            Effect::UserRenamed { from, to } => {
+                self.change_those_of(&from, |key| key.by = Some(to.clone()));
+            }
+            Effect::UserDeleted(user) | Effect::Dismissed(user) => self.end_those_of(&user, cx.at),
+            // Whoever was an assistant before has lost that role, too.
+            Effect::AdminsChanged { before, after } => {
+                let gone = before.iter().filter(|jid| !after.contains(jid));
+                let gone = gone.filter_map(|jid| jid.local_user(&cx.domain));
+                gone.for_each(|user| self.end_those_of(&user, cx.at));
+            }
+            _ => {}
+        }
+        Output::default()
     }
 
     fn track(&mut self) {
@@ -206,18 +277,20 @@ pub mod arbitrary {
 
     use super::*;
     use crate::state::rights::arbitrary::rights;
+    use crate::state::tests::name;
 
     pub fn command() -> BoxedStrategy<Command> {
-        let name = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);
+        let key = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);
         let secret = || "[a-c]".prop_map(|text| Digest::of(&text));
+        let by = || prop::option::of(Just(name("ann")));
         prop_oneof![
-            2 => (name(), rights(), secret())
-                .prop_map(|(name, rights, secret)| Command::Create { name, rights, secret }),
-            1 => (name(), rights()).prop_map(|(name, rights)| Command::Update { name, rights }),
-            1 => (name(), secret(), (0..9_i64).prop_map(Timestamp))
-                .prop_map(|(name, secret, until)| Command::Rotate { name, secret, until }),
-            1 => name().prop_map(Command::Delete),
-            1 => name().prop_map(Command::Touch),
+            2 => (key(), rights(), secret(), by())
+                .prop_map(|(name, rights, secret, by)| Command::Create { name, rights, secret, by }),
+            1 => (key(), rights(), by()).prop_map(|(name, rights, by)| Command::Update { name, rights, by }),
+            1 => (key(), secret(), (0..9_i64).prop_map(Timestamp), by())
+                .prop_map(|(name, secret, until, by)| Command::Rotate { name, secret, until, by }),
+            1 => key().prop_map(Command::Delete),
+            1 => key().prop_map(Command::Touch),
         ]
         .boxed()
     }

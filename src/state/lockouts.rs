@@ -61,14 +61,22 @@ impl Lockouts {
         Output::with_effect(Effect::UserLocked(name))
     }
 
+    fn unlock(&mut self, name: Localpart) -> Output {
+        match self.locks.remove(&name) {
+            Some(_) => Output::with_effect(Effect::UserUnlocked(name)),
+            None => Output::default(),
+        }
+    }
+
     /// The directory has nothing against the account any more. An administrator may have.
-    fn open(&mut self, name: &Localpart) {
-        let holder = self.locks.get(name).map(|lock| lock.holder);
-        match (holder, self.locks.get_mut(name)) {
+    fn open(&mut self, name: Localpart) -> Output {
+        let holder = self.locks.get(&name).map(|lock| lock.holder);
+        match (holder, self.locks.get_mut(&name)) {
             (Some(Holder::Both), Some(lock)) => lock.holder = Holder::Administrator,
-            (Some(Holder::Directory), _) => drop(self.locks.remove(name)),
+            (Some(Holder::Directory), _) => return self.unlock(name),
             _ => {}
         }
+        Output::default()
     }
 }
 
@@ -99,10 +107,7 @@ impl Collection for Lockouts {
         }
         match command {
             Command::Lock(name) => Ok(self.lock(cx, name, Holder::Administrator)),
-            Command::Unlock(name) => {
-                self.locks.remove(&name);
-                Ok(Output::default())
-            }
+            Command::Unlock(name) => Ok(self.unlock(name)),
         }
     }
 
@@ -116,10 +121,12 @@ impl Collection for Lockouts {
                     self.locks.insert(to, lock);
                 }
             }
-            Effect::ClosedByDirectory { user, is_closed } => match is_closed {
-                true => return self.lock(cx, user, Holder::Directory),
-                false => self.open(&user),
-            },
+            Effect::ClosedByDirectory { user, is_closed } => {
+                return match is_closed {
+                    true => self.lock(cx, user, Holder::Directory),
+                    false => self.open(user),
+                };
+            }
             _ => {}
         }
         Output::default()

@@ -60,6 +60,7 @@ fn account(command: &Command) -> Option<&Localpart> {
             | Vcards::Split(SplitVcard { username, .. }),
         )
         | Command::Lockouts(Lockouts::Unlock(username)) => Some(username),
+        Command::PubSub(command) => command.portrayed(),
         _ => None,
     }
 }
@@ -68,7 +69,9 @@ fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
     match command {
         Command::Users(Users::Update { changes, .. }) => is_change(changes, user),
         Command::Users(Users::Delete(_)) => entry.gone.is_none(),
+        Command::Vcards(Vcards::Split(new)) if new.vcard.keeps_rest() => entry.photo.is_some(),
         Command::Vcards(_) => entry.has_vcard,
+        Command::PubSub(_) => entry.photo.is_some(),
         Command::Lockouts(_) => entry.is_closed(),
         _ => true,
     }
@@ -142,6 +145,11 @@ mod tests {
     use crate::base::secrets::Verifier;
     use crate::state::groups::Renewed;
     use crate::state::properties::{Command as Properties, DIRECTORY};
+    use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
+    use crate::state::pubsub::{
+        Actor, Address, Change, Command as PubSub, Limits, NewItem, Order, Publication, Revision,
+        Setting, Split,
+    };
     use crate::state::tests::{World, name};
     use crate::state::users::{Person, Renewal, Verified};
 
@@ -252,6 +260,70 @@ mod tests {
             let refused = Refusal::InDirectory("cn=Crew".into());
             assert_eq!(world.apply(command).outcome, Err(refused));
         }
+    }
+
+    #[test]
+    fn a_photo_there_overrules_what_its_owner_has_published_and_set() {
+        let mut world = world();
+        let photo: Arc<str> = "1f".repeat(20).into();
+        let limits = Limits {
+            payload: 100,
+            items: 9,
+            nodes: 9,
+            bytes: 1000,
+            subscribers: 9,
+        };
+        let publish = |options| {
+            PubSub::Publish(Publication {
+                address: Address::of_account(&name("mira"), AVATAR_METADATA),
+                by: Actor {
+                    user: BareJid::parse("mira@example.org").unwrap(),
+                    session: 0,
+                },
+                item: Some(NewItem {
+                    id: "own".into(),
+                    payload: "<metadata/>".into(),
+                }),
+                options,
+                limits,
+            })
+        };
+        let own = publish(vec![Setting::Persists(false)]);
+        world.apply(own).outcome.unwrap();
+        let change = |node: &str, payload: &str| Change {
+            node: node.into(),
+            id: Arc::clone(&photo),
+            was: Some(7), // there was another one at that time
+            payload: Some(payload.into()),
+        };
+        let revision = Revision {
+            changes: vec![
+                change(AVATAR_DATA, "<data/>"),
+                change(AVATAR_METADATA, "<metadata><info/></metadata>"),
+            ],
+            session: 0,
+            settings: Vec::new(),
+            limits,
+        };
+        let mut person = mira(Entry {
+            photo: Some(Arc::clone(&photo)),
+            ..Entry::default()
+        });
+        person.vcard = Some(Arc::new(Split {
+            rest: None,
+            was: None,
+            revision: revision.into(),
+        }));
+        renew(&mut world, person);
+        assert_eq!(world.state.vcards.photo("mira"), Some(&photo));
+        let address = Address::of_account(&name("mira"), AVATAR_DATA);
+        let delete = PubSub::Delete(Order { address, by: None });
+        for command in [publish(Vec::new()), delete] {
+            let refused = Refusal::InDirectory("uid=mira".into());
+            assert_eq!(world.apply(command).outcome, Err(refused));
+        }
+        renew(&mut world, mira(Entry::default()));
+        world.apply(publish(Vec::new())).outcome.unwrap();
     }
 
     #[test]

@@ -100,6 +100,7 @@ impl Private {
         Ok(Output::with_effect(Effect::ItemsRevised {
             host: Host::Account(username),
             revision: element.revision,
+            overrules: false,
         }))
     }
 

@@ -36,6 +36,10 @@ pub const CLUSTER_KEY: &str = "sasl.scram-sha-1.server-secret.nonexistent-users"
 /// Openfire's property for the servers of the company's directory (LDAP). Without it there is none.
 pub const DIRECTORY: &str = "ldap.host";
 
+/// Openfire's properties for a message to new accounts: whether there is one, and its text.
+pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
+pub const WELCOME: &str = "registration.welcome.message";
+
 /// The longest key, in characters.
 pub const KEY_MAX: usize = 255;
 /// The longest value, in characters.
@@ -130,6 +134,13 @@ impl Properties {
 
     pub fn value(&self, key: &str) -> Option<&str> {
         self.stored.get(key).map(|stored| stored.value.as_str())
+    }
+
+    /// What new accounts are told.
+    fn welcome(&self) -> Option<&str> {
+        let is_on = self.value(WELCOME_ENABLED) == Some("true");
+        let text = self.value(WELCOME).filter(|_| is_on);
+        text.filter(|text| !text.trim().is_empty())
     }
 
     /// The secret of the cluster that no interface shows or changes. Entity tags, ids of occupants,
@@ -369,6 +380,7 @@ impl Collection for Properties {
     fn answer(&self, question: &Question) -> Answer {
         match question {
             Question::IsAdmin(jid) => Answer::Is(self.is_admin(jid)),
+            Question::Welcome => Answer::Text(self.welcome().map(str::to_owned)),
             Question::HasDirectory => Answer::Is(self.has_directory()),
             Question::IsAdminGroup(name) => Answer::Is(self.value(ADMIN_GROUP) == Some(name)),
             _ => Answer::Unknown,

@@ -32,10 +32,11 @@ enum Record {
 }
 
 /// An outcome in memory. Bulk commands have one line for each item, and most items succeed, so only
-/// refusals are kept.
+/// refusals are kept. It is small, since each new state copies some dozens of them.
 #[derive(Clone, Debug)]
 enum Compact {
-    One(Outcome),
+    Done,
+    One(Arc<Outcome>),
     Each {
         items: usize,
         refused: Arc<[(usize, Refusal)]>,
@@ -53,7 +54,8 @@ impl From<Outcome> for Compact {
                     .filter_map(|(item, refusal)| Some((item, refusal?)))
                     .collect(),
             },
-            one => Self::One(one),
+            Ok(Reply::Done) => Self::Done,
+            one => Self::One(Arc::new(one)),
         }
     }
 }
@@ -61,7 +63,8 @@ impl From<Outcome> for Compact {
 impl Compact {
     fn outcome(&self) -> Outcome {
         match self {
-            Self::One(outcome) => outcome.clone(),
+            Self::Done => Ok(Reply::Done),
+            Self::One(outcome) => Outcome::clone(outcome),
             Self::Each { items, refused } => {
                 let mut each = vec![None; *items];
                 for (item, refusal) in refused.iter() {

@@ -41,6 +41,32 @@ impl Rights {
         self.expires.is_some_and(|end| end <= at)
     }
 
+    pub fn end(&mut self, at: Timestamp) {
+        self.expires = Some(self.expires.map_or(at, |end| end.min(at)));
+    }
+
+    /// Takes away what the other rights do not have. If nothing is left, they end.
+    pub fn narrow(&mut self, to: &Self, at: Timestamp) {
+        let kept = |scope: &Scope| {
+            let reading = Scope {
+                writes: false,
+                ..*scope
+            };
+            [*scope, reading].into_iter().find(|scope| to.allow(*scope))
+        };
+        self.scopes = self.scopes.iter().filter_map(kept).collect();
+        self.expires = self.expires.into_iter().chain(to.expires).min();
+        let [own, theirs] = [&self.addresses, &to.addresses].map(|list| AddressList::parse(list));
+        if own.covers(&theirs) {
+            self.addresses.clone_from(&to.addresses);
+        } else if !theirs.covers(&own) {
+            self.scopes.clear();
+        }
+        if self.scopes.is_empty() {
+            self.end(at);
+        }
+    }
+
     /// Whether the other rights are no more than these. Rates are not compared: a key that gives
     /// rights has none.
     pub fn cover(&self, other: &Self) -> bool {

@@ -16,6 +16,7 @@ use super::beginning::beginning;
 use super::changes::{Kind, Touch, touches};
 use super::difference::{Values, difference};
 use super::encoding::{self, DecodeError};
+use super::messages::{Handling, Message};
 use super::rights::Rights;
 use super::{
     Answer, Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal,
@@ -23,8 +24,9 @@ use super::{
 };
 use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
-use crate::base::jid::Localpart;
+use crate::base::jid::{BareJid, Localpart};
 use crate::base::secrets::{ScramHash, Verifier};
+use crate::base::stanza;
 
 use accounts::Accounts;
 
@@ -225,10 +227,17 @@ impl Users {
         beginning(&self.by_name, prefix, after)
     }
 
-    fn create(&mut self, cx: &Context, new: Vec<NewUser>) -> Result<Output, Refusal> {
+    fn create(
+        &mut self,
+        cx: &Context,
+        new: Vec<NewUser>,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
         if let Some(taken) = new.iter().find(|user| self.contains(&user.username)) {
             return Err(Refusal::UserExists(taken.given.clone()));
         }
+        let welcome = facts.welcome().filter(|_| cx.format >= 2);
+        let welcome: Option<Arc<str>> = welcome.map(|text| stanza::note(text).into());
         let mut output = Output::default();
         for user in new {
             let account = User {
@@ -243,6 +252,9 @@ impl Users {
             };
             self.by_name
                 .insert(user.username.clone(), Arc::new(account));
+            let welcome = welcome.clone();
+            let welcome = welcome.map(|stanza| greet(cx, &user.username, stanza));
+            output.effects.extend(welcome);
             output.events.push(Event::UserCreated(user.username));
         }
         Ok(output)
@@ -337,6 +349,19 @@ impl Users {
     }
 }
 
+/// A message of the server that waits for a new user.
+fn greet(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
+    Effect::MessageOffered(Arc::new(Message {
+        from: BareJid::new(None, &cx.domain).into(),
+        to: BareJid::new(Some(username), &cx.domain).into(),
+        stanza,
+        handling: Handling {
+            has_body: true,
+            ..Handling::default()
+        },
+    }))
+}
+
 /// Sorted by key. Of a repeated key the last value stays.
 fn sorted(properties: Vec<Property>) -> Box<[Property]> {
     let by_key: BTreeMap<String, String> = properties.into_iter().collect();
@@ -349,6 +374,7 @@ impl Collection for Users {
     fn questions(command: &Command) -> Vec<Question> {
         match command {
             Command::Entrust(trust) => vec![Question::IsAdmin(trust.jid.clone())],
+            Command::Create(_) => vec![Question::Welcome],
             _ => Vec::new(),
         }
     }
@@ -377,7 +403,7 @@ impl Collection for Users {
         facts: &Facts,
     ) -> Result<Output, Refusal> {
         match command {
-            Command::Create(new) => self.create(cx, new),
+            Command::Create(new) => self.create(cx, new, facts),
             Command::Update { username, changes } => {
                 let new_password = changes.verifier.is_some();
                 let user = self.changed(cx, &username, changes)?;

@@ -91,17 +91,18 @@ impl Vcards {
     fn split(&mut self, new: SplitVcard) -> Result<Output, Refusal> {
         let SplitVcard { username, vcard } = new;
         match vcard.is_current(self.get(&username)) {
-            true => Ok(self.put(username, &vcard)),
+            true => Ok(self.put(username, &vcard, false)),
             false => Err(Refusal::PreconditionFailed),
         }
     }
 
-    fn put(&mut self, username: Localpart, vcard: &Split) -> Output {
+    fn put(&mut self, username: Localpart, vcard: &Split, overrules: bool) -> Output {
         let text = vcard.rest.clone().unwrap_or_default();
         let mut output = self.change(username.clone(), |card| card.text = text);
         output.effects.push(Effect::ItemsRevised {
             host: Host::Account(username),
             revision: Arc::clone(&vcard.revision),
+            overrules,
         });
         output
     }
@@ -158,7 +159,7 @@ impl Collection for Vcards {
                 output.events.push(Event::AvatarChanged(user));
                 output
             }
-            Effect::VcardRenewed { user, vcard } => self.put(user, &vcard),
+            Effect::VcardRenewed { user, vcard } => self.put(user, &vcard, true),
             _ => Output::default(),
         }
     }

@@ -28,6 +28,8 @@ pub const XMLNS: &str = "http://www.w3.org/2000/xmlns/";
 pub const PING: &str = "urn:xmpp:ping";
 /// Software version (XEP-0092).
 pub const VERSION: &str = "jabber:iq:version";
+/// Last activity (XEP-0012).
+pub const LAST_ACTIVITY: &str = "jabber:iq:last";
 /// Entity time (XEP-0202).
 pub const TIME: &str = "urn:xmpp:time";
 /// Service discovery (XEP-0030): what an entity is and can do.

@@ -55,9 +55,10 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
     .map_err(|_| TelemetryError::AlreadyStarted)
 }
 
-/// The HTTP library logs an error when a client goes, or sends what is no HTTP. It is no error of this
-/// server. Whoever wants to see it names this target in the filter.
-const ALWAYS: &str = "actix_http::h1=off";
+/// The HTTP library logs an error when a client goes, or sends what is no HTTP, and the TLS library a
+/// warning when clients in Java leave. These are no troubles of this server. Whoever wants to see them
+/// names the target in the filter.
+const ALWAYS: &str = "rustls::common_state=error,actix_http::h1=off";
 
 /// An empty variable counts as absent.
 fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> {

@@ -1,5 +1,7 @@
 //! What the server can do, and digests of that (XEP-0115), so that each side asks only once.
 
+use std::sync::OnceLock;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use sha1::{Digest, Sha1};
@@ -22,6 +24,7 @@ const SERVER: &[&str] = &[
     ns::PING,
     ns::VERSION,
     ns::TIME,
+    ns::LAST_ACTIVITY,
     ns::VCARD,
     ns::PRIVATE,
     ns::COMMANDS,
@@ -34,17 +37,30 @@ const SERVER: &[&str] = &[
 /// What stands for the program.
 pub const NODE: &str = "urn:hearth:server";
 
-/// What the server is and can do now: some of it depends on properties.
+/// Which of the features are on that depend on properties.
+fn options(state: &State) -> [bool; 3] {
+    [
+        register::is_on(state),
+        !relays(state).is_empty(),
+        has_accounts(state),
+    ]
+}
+
+/// What the server is and can do now.
 pub fn server_info(state: &State) -> Element {
+    info_with(options(state))
+}
+
+fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
     let mut identities = vec![identity("server", "im").with_attr("name", NAME)];
     let mut features = SERVER.to_vec();
-    if register::is_on(state) {
+    if registers {
         features.push(ns::REGISTER);
     }
-    if !relays(state).is_empty() {
+    if has_relays {
         features.push(ns::RELAYS);
     }
-    if has_accounts(state) {
+    if has_pep {
         // Older clients look for it here, and not at their accounts.
         identities.push(identity("pubsub", "pep"));
         features.push(ns::PUBSUB);
@@ -54,11 +70,15 @@ pub fn server_info(state: &State) -> Element {
 }
 
 pub fn of_server(service: &Service) -> Element {
-    let info = server_info(&service.local());
+    // Every login needs one of these.
+    static VERSIONS: [OnceLock<String>; 8] = [const { OnceLock::new() }; 8];
+    let options = options(&service.local());
+    let [a, b, c] = options.map(usize::from);
+    let version = VERSIONS[4 * a + 2 * b + c].get_or_init(|| version(&info_with(options)));
     Element::new("c", ns::CAPS)
         .with_attr("hash", "sha-1")
         .with_attr("node", NODE)
-        .with_attr("ver", version(&info))
+        .with_attr("ver", version.as_str())
 }
 
 /// The digest of an answer.

@@ -58,6 +58,8 @@ pub struct Channel {
     written: usize,
     /// Whether the client has got our header: an error can only come behind it.
     pub is_open: bool,
+    /// Whether this node has caught up with the cluster since the last bytes came.
+    pub is_caught_up: bool,
     /// The element in which the next one belongs.
     around: Option<Box<Element>>,
 }
@@ -73,6 +75,7 @@ impl Channel {
             waiting: VecDeque::new(),
             written: 0,
             is_open: false,
+            is_caught_up: false,
             around: None,
         };
         channel.restart(&Limits::BEFORE_LOGIN);
@@ -111,6 +114,7 @@ impl Channel {
                 Ok(Some(bytes)) => {
                     self.pace.count_bytes(bytes.len());
                     self.unread = bytes;
+                    self.is_caught_up = false;
                 }
                 Ok(None) | Err(_) => return Err(Stop::Lost),
             }
@@ -167,6 +171,9 @@ impl Channel {
 
     /// Writes all that waits.
     pub async fn flush(&mut self) -> Result<(), Stop> {
+        if self.waiting.is_empty() {
+            return Ok(());
+        }
         let written = timeout(WRITE_TIME, self.write()).await;
         written.map_err(|_| Stop::Lost)?.map_err(|_| Stop::Lost)
     }

@@ -147,15 +147,20 @@ impl Server {
         });
     }
 
-    /// Sends a text to every session, available or not.
-    fn broadcast(&self, subject: Option<&str>, text: &str) {
+    /// A text of the server for its clients.
+    pub fn announcement(&self, subject: Option<&str>, text: &str) -> Outgoing {
         let subject = subject.map(|text| Element::new("subject", ns::CLIENT).with_text(text));
         let message = Element::new("message", ns::CLIENT)
             .with_attr("from", self.service.domain().as_str())
             .with_attr("type", "headline")
             .with_children(subject)
             .with_child(Element::new("body", ns::CLIENT).with_text(text));
-        let outgoing = Outgoing::new(Arc::new(StanzaText::new(message)));
+        Outgoing::new(Arc::new(StanzaText::new(message)))
+    }
+
+    /// Sends a text to every session, available or not.
+    fn broadcast(&self, subject: Option<&str>, text: &str) {
+        let outgoing = self.announcement(subject, text);
         let all = self.clients.all().into_iter();
         for client in all.filter(|one| one.is_here.load(Ordering::Relaxed)) {
             client.outbox.push(outgoing.clone());

@@ -23,11 +23,11 @@ pub enum Fate {
 
 impl Session {
     /// Takes the message that is the `number`th stanza of the session.
-    pub fn message(&self, mut stanza: Element, number: u64) -> Fate {
-        let to = match stanza.attr("to").map(Jid::parse) {
-            None => Jid::from(self.jid.bare.clone()),
-            Some(Ok(to)) => to,
-            Some(Err(_)) => return refuse(&stanza, StanzaCondition::JidMalformed),
+    pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> Fate {
+        let to = match to {
+            Some(to) => to,
+            None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
+            None => return refuse(&stanza, StanzaCondition::JidMalformed),
         };
         if to.domain() != self.service().domain().as_str() {
             return refuse(&stanza, StanzaCondition::RemoteServerNotFound);
@@ -119,18 +119,30 @@ pub fn has_hint(stanza: &Element, name: &str) -> bool {
     stanza.child(name, ns::HINTS).is_some()
 }
 
+/// Whether the message goes through the log, to a user or to a room.
+pub fn is_logged(stanza: &Element) -> bool {
+    if stanza.attr("type") != Some("groupchat") {
+        return has_to_be_stored(stanza);
+    }
+    has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || has_hint(stanza, "store")
+}
+
 /// Whether the message waits for who is away: everything but chat states alone (XEP-0160 §3).
 fn has_to_be_stored(stanza: &Element) -> bool {
     let kind = stanza.attr("type").unwrap_or("normal");
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
-    let says_something = |child: &Element| match child.namespace() {
-        ns::CHAT_STATES | ns::HINTS | ns::STANZA_ID | ns::CARBONS | ns::DELAY => false,
-        ns::CLIENT => child.name() != "thread",
-        _ => true,
-    };
     is_for_user
         && !has_hint(stanza, "no-store")
-        && (has_hint(stanza, "store") || stanza.children().any(says_something))
+        && (has_hint(stanza, "store") || !is_chat_state(stanza))
+}
+
+/// Whether the message has no more than a chat state, such as "is typing".
+pub fn is_chat_state(stanza: &Element) -> bool {
+    stanza.children().all(|child| match child.namespace() {
+        ns::CHAT_STATES | ns::HINTS | ns::STANZA_ID | ns::CARBONS | ns::DELAY => true,
+        ns::CLIENT => child.name() == "thread",
+        _ => false,
+    })
 }
 
 /// Whether the message is part of a conversation. Some clients send what belongs to one without a

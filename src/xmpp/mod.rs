@@ -6,7 +6,7 @@
 //! login        negotiation: authentication (login), binding, inline
 //! session      session, sending, progress, clients, connection, upkeep; stream_management, resumption,
 //!              handover; client_state
-//!              stanzas: each stanza goes to what answers its kind
+//!              stanzas: each stanza goes to what answers its kind; consistency: with the newest state
 //! delivery     messages ─▶ submission ─▶ the log ─▶ dispatcher ─▶ delivery, carbons ─▶ outbox ─▶ backlog
 //!              routing: what goes from client to client without the log
 //! presence     presence, directed; rosters, blocking: what follows when a list changes
@@ -41,6 +41,7 @@ mod channel_binding;
 mod client_state;
 mod clients;
 mod connection;
+mod consistency;
 mod delivery;
 mod directed;
 mod dispatcher;

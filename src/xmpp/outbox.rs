@@ -6,9 +6,10 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::channel::Stop;
 use super::connection::Resumption;
@@ -24,6 +25,10 @@ const BYTES: usize = 1 << 20;
 const LISTS: usize = 100;
 /// and how many stanzas of one are written at a time.
 const PART: usize = 100;
+/// After an event, further ones wait so long for each other,
+const EVENT_PAUSE: Duration = Duration::from_millis(20);
+/// or until they fill a record of TLS.
+const EVENT_BYTES: usize = 16 << 10;
 
 /// A stanza for one client, written once for all that get it.
 #[derive(Clone, Debug)]
@@ -100,6 +105,10 @@ struct Waiting {
     bytes: usize,
     /// The bytes of the largest stanza.
     largest: usize,
+    /// How many of the items are events.
+    events: usize,
+    /// The end of the pause after the last events.
+    next_events: Option<Instant>,
     lists: VecDeque<Items>,
     /// When the next part of a list may be written.
     turn: Option<Instant>,
@@ -130,17 +139,27 @@ impl Outbox {
         if waiting.is_closed() {
             return !waiting.is_packed;
         }
-        let size = outgoing.stanza.size();
-        waiting.bytes += size;
-        waiting.largest = waiting.largest.max(size);
-        waiting.items.push_back(Item::Stanza(outgoing));
-        // One answer may be as large as it has to be.
-        if waiting.items.len() > STANZAS || waiting.bytes - waiting.largest > BYTES {
-            waiting.drop_client();
-        }
+        waiting.add(outgoing);
         drop(waiting);
         self.waker.wake();
         true
+    }
+
+    /// Sends an event of publish-subscribe in its turn. Those that follow each other closely go
+    /// together, since a write to the socket is most of what one costs.
+    pub fn push_event(&self, outgoing: Outgoing) {
+        let mut waiting = self.lock();
+        if waiting.is_closed() {
+            return;
+        }
+        waiting.events += 1;
+        waiting.add(outgoing);
+        // The first one has woken the task.
+        let is_known = waiting.events > 1 && waiting.can_pause();
+        drop(waiting);
+        if !is_known {
+            self.waker.wake();
+        }
     }
 
     /// Sends many stanzas, as fast as the client reads them. Others can come between them.
@@ -244,12 +263,23 @@ impl Outbox {
 
     /// Waits for something to send.
     pub async fn items(&self) -> VecDeque<Item> {
-        let take = || {
-            let mut waiting = self.lock();
-            (waiting.bytes, waiting.largest) = (0, 0);
-            Some(std::mem::take(&mut waiting.items)).filter(|items| !items.is_empty())
-        };
+        let take = || Some(self.lock().take_items()).filter(|items| !items.is_empty());
         std::future::poll_fn(|cx| self.poll(cx, take)).await
+    }
+
+    /// The same, but events alone wait for the end of their pause.
+    pub async fn due_items(&self) -> VecDeque<Item> {
+        self.until(|waiting| !waiting.items.is_empty()).await;
+        let pause = self.lock().pause();
+        if let Some(end) = pause {
+            let others = self.until(|waiting| !waiting.can_pause());
+            let _ = Box::pin(timeout_at(end, others)).await; // either ends the pause
+        }
+        self.items().await
+    }
+
+    async fn until(&self, holds: fn(&Waiting) -> bool) {
+        std::future::poll_fn(|cx| self.poll(cx, || holds(&self.lock()).then_some(()))).await;
     }
 
     /// Waits for the next part of a list, and for the turn of the client.
@@ -296,6 +326,36 @@ impl std::fmt::Debug for Waiting {
 }
 
 impl Waiting {
+    fn add(&mut self, outgoing: Outgoing) {
+        let size = outgoing.stanza.size();
+        self.bytes += size;
+        self.largest = self.largest.max(size);
+        self.items.push_back(Item::Stanza(outgoing));
+        // One answer may be as large as it has to be.
+        if self.items.len() > STANZAS || self.bytes - self.largest > BYTES {
+            self.drop_client();
+        }
+    }
+
+    /// Whether nothing waits but a few events.
+    fn can_pause(&self) -> bool {
+        self.events == self.items.len() && self.bytes < EVENT_BYTES && self.lists.is_empty()
+    }
+
+    /// Until when the items wait.
+    fn pause(&self) -> Option<Instant> {
+        let end = self.next_events?;
+        (self.can_pause() && end > Instant::now()).then_some(end)
+    }
+
+    fn take_items(&mut self) -> VecDeque<Item> {
+        if self.events > 0 {
+            self.next_events = Some(Instant::now() + EVENT_PAUSE);
+        }
+        (self.bytes, self.largest, self.events) = (0, 0, 0);
+        std::mem::take(&mut self.items)
+    }
+
     /// The turn is kept until it is used: whoever waits for it may be called away.
     fn take_turn(&mut self, turns: &Turns) -> Option<Instant> {
         if self.lists.is_empty() {
@@ -323,9 +383,7 @@ impl Waiting {
     }
 
     fn take_all(&mut self) -> (VecDeque<Item>, VecDeque<Items>) {
-        (self.bytes, self.largest) = (0, 0);
-        let (items, lists) = (&mut self.items, &mut self.lists);
-        (std::mem::take(items), std::mem::take(lists))
+        (self.take_items(), std::mem::take(&mut self.lists))
     }
 
     fn drop_client(&mut self) {
@@ -346,6 +404,8 @@ impl Waiting {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::panic)]
 mod tests {
+    use futures_util::FutureExt;
+
     use super::*;
     use crate::xmpp::ns;
 
@@ -377,6 +437,31 @@ mod tests {
             .collect();
         assert_eq!(sizes, [1, 2].map(|bytes| stanza(bytes).stanza.size()));
         assert!(outbox.lock().items.is_empty());
+    }
+
+    #[tokio::test]
+    async fn events_wait_for_each_other_and_nothing_else_waits_for_them() {
+        let outbox = Outbox::default();
+        let due = || outbox.due_items().now_or_never().map(|items| items.len());
+        outbox.push_event(stanza(1));
+        assert_eq!(due(), Some(1), "one alone goes at once");
+        assert!(outbox.lock().next_events.is_some());
+        outbox.push_event(stanza(1));
+        assert_eq!(outbox.due_items().await.len(), 1, "a pause ends");
+
+        type Push = fn(&Outbox);
+        let ends: [(Push, usize); 3] = [
+            (|outbox| outbox.push(stanza(1)), 3),
+            (|outbox| outbox.push_event(stanza(EVENT_BYTES)), 3),
+            (|outbox| outbox.push_all(Box::new(std::iter::empty())), 2),
+        ];
+        for (end, items) in ends {
+            outbox.lock().next_events = Some(Instant::now() + Duration::from_secs(3600));
+            (0..2).for_each(|_| outbox.push_event(stanza(1)));
+            assert_eq!(due(), None);
+            end(&outbox);
+            assert_eq!(due(), Some(items));
+        }
     }
 
     #[tokio::test]

@@ -39,6 +39,8 @@ pub struct Shown {
 /// Takes stanzas from other nodes until this one stops.
 pub async fn receive(server: Arc<Server>) {
     while let Some(delivery) = server.service.receive().await {
+        // This node has applied what the sender had. Its clients have to know that first.
+        server.all_told().await;
         for content in &delivery.contents {
             if let Some(word) = content.strip_prefix(&[handover::MARK]) {
                 server.hear(delivery.from, word);

@@ -18,7 +18,7 @@ use super::ns;
 use super::outbox::Outgoing;
 use super::progress::Progress;
 use super::server::Server;
-use super::stream::{Element, Received, StanzaText, StreamCondition, StreamError};
+use super::stream::{Element, Received, StanzaError, StanzaText, StreamCondition, StreamError};
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid, Localpart};
@@ -178,7 +178,7 @@ impl Session {
                 biased;
                 stop = outbox.ended() => return Err(stop),
                 resumption = outbox.resumed() => return Ok(resumption),
-                items = outbox.items(), if is_idle => progress.backlog.add(items),
+                items = outbox.due_items(), if is_idle => progress.backlog.add(items),
                 part = outbox.part(&self.server.turns), if is_idle && progress.has_room() => {
                     progress.backlog.add(part);
                 }
@@ -214,9 +214,18 @@ impl Session {
             ns::CLIENT_STATE => return Ok(self.set_client_state(progress, &stanza)?),
             _ => {}
         }
+        self.keep_order(channel, progress, &stanza).await?;
+        let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
+        let caught_up = self.read_barrier(channel, &stanza, to.as_ref()).await?;
         metrics::STANZAS_IN.add(1);
         progress.received += 1;
-        let mut answering = pin!(self.answer(stanza, progress.received));
+        let number = progress.received;
+        let mut answering = pin!(async {
+            match caught_up {
+                Ok(()) => self.answer(stanza, to, number).await,
+                Err(error) => Ok(Fate::Done(StanzaError::from(error).answer(&stanza))),
+            }
+        });
         let (fate, end) = tokio::select! {
             fate = &mut answering => (Some(fate?), None),
             stop = self.client.outbox.ended() => {
@@ -328,7 +337,7 @@ fn leave(mut old: Connection, why: Stop) {
 }
 
 /// Why a stream ends whose messages are not in the log: the client must not take them for sent.
-fn not_stored(error: ServiceError) -> StreamError {
+pub fn not_stored(error: ServiceError) -> StreamError {
     tracing::error!(%error, "the messages of a client cannot be stored");
     StreamError::new(StreamCondition::InternalServerError)
 }

@@ -1,42 +1,88 @@
 //! What a client with a session sends: each stanza goes to what answers its kind (RFC 6120 §8).
 
-use super::messages::{Fate, remove_forged};
-use super::session::Session;
+use super::channel::{Channel, Stop};
+use super::messages::{Fate, is_logged, remove_forged};
+use super::progress::Progress;
+use super::session::{Session, not_stored};
 use super::stream::{Element, StreamCondition, StreamError};
 use super::{iq, ns, presence, pubsub, rooms};
+use crate::actions::ServiceError;
 use crate::base::jid::Jid;
 
 impl Session {
-    /// Carries out the stanza that is the `number`th of the session.
-    pub async fn answer(&self, stanza: Element, number: u64) -> Result<Fate, StreamError> {
+    /// Waits until the stanza cannot overtake the messages that the client has sent before it (RFC 6120
+    /// §10.1). These go through the log together.
+    pub async fn keep_order(
+        &self,
+        channel: &mut Channel,
+        progress: &mut Progress,
+        stanza: &Element,
+    ) -> Result<(), Stop> {
+        if !progress.messages.is_untold || !self.can_overtake(stanza) {
+            return Ok(());
+        }
+        let has_sent = !progress.messages.is_empty();
+        let settled = async {
+            self.finish_messages(progress).await?;
+            self.server.all_told().await;
+            Ok::<_, ServiceError>(())
+        };
+        tokio::select! {
+            biased;
+            settled = settled => settled.map_err(not_stored)?,
+            stop = self.client.outbox.ended() => return Err(stop),
+        }
+        progress.messages.is_untold = false;
+        if has_sent {
+            self.acknowledge(channel, progress);
+        }
+        Ok(())
+    }
+
+    /// What only asks the server for something may be answered before.
+    fn can_overtake(&self, stanza: &Element) -> bool {
+        match stanza.name() {
+            "message" => !is_logged(stanza),
+            "iq" => {
+                let to = stanza.attr("to");
+                let is_for_server = to.is_none_or(|to| to == self.service().domain().as_str());
+                stanza.attr("type") != Some("get") || !is_for_server
+            }
+            _ => true,
+        }
+    }
+
+    /// Carries out the stanza that is the `number`th of the session. `to` is its address, if it has
+    /// a valid one.
+    pub async fn answer(
+        &self,
+        stanza: Element,
+        to: Option<Jid>,
+        number: u64,
+    ) -> Result<Fate, StreamError> {
         if stanza.namespace() != ns::CLIENT {
             return Err(StreamCondition::UnsupportedStanzaType.into());
         }
         self.check_sender(&stanza)?;
-        if let Some(room) = self.room_of(&stanza) {
-            return self.to_room(room, stanza, number).await;
-        }
+        let to = match to {
+            Some(to) if self.is_of_rooms(&to) => return self.to_room(to, stanza, number).await,
+            to => to,
+        };
         Ok(match stanza.name() {
             "message" => match pubsub::take(self, &stanza).await {
                 Some(fate) => fate,
-                None => self.message(stanza, number),
+                None => self.message(stanza, to, number),
             },
-            "iq" => Fate::Done(iq::answer(self, &stanza).await),
+            "iq" => Fate::Done(iq::answer(self, &stanza, to).await),
             "presence" => Fate::Done(presence::answer(self, &stanza).await),
             _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
         })
     }
 
-    /// The address of a chat service, a room or an occupant to which the stanza goes.
-    fn room_of(&self, stanza: &Element) -> Option<Jid> {
-        let to = stanza.attr("to")?;
-        let bare = to.split('/').next().unwrap_or_default();
-        let domain = bare.rsplit('@').next().unwrap_or_default();
-        if domain == self.service().domain().as_str() {
-            return None;
-        }
-        let to = Jid::parse(to).ok()?;
-        rooms::is_room(&self.service().local(), &to).then_some(to)
+    /// Whether this is the address of a chat service, a room or an occupant.
+    fn is_of_rooms(&self, to: &Jid) -> bool {
+        let service = self.service();
+        to.domain() != service.domain().as_str() && rooms::is_room(&service.local(), to)
     }
 
     async fn to_room(

@@ -22,6 +22,8 @@ pub struct Submission {
     bytes: usize,
     /// The number of the first message that is under way, and the work.
     under_way: Option<(u64, Work)>,
+    /// Whether others may not have heard of the last message yet.
+    pub is_untold: bool,
 }
 
 impl Submission {
@@ -41,6 +43,7 @@ impl Submission {
     }
 
     pub fn push(&mut self, message: NewMessage) {
+        self.is_untold = true;
         self.bytes += message.stanza.len();
         self.waiting.push(message);
     }

@@ -2,6 +2,7 @@
 
 use cluster_tests::browser::Browser;
 use cluster_tests::{Node, Response};
+use serde_json::json;
 
 use crate::users;
 
@@ -81,6 +82,40 @@ fn the_console_shows_real_pictures_and_no_markup() {
     publish(&node, "mira", SVG);
     assert_eq!(browser.open(picture).status, 404);
     assert!(browser.page("pubsub").contains("Nothing is published"));
+}
+
+#[test]
+fn the_picture_of_a_room_comes_from_another_server_and_goes_in_the_console() {
+    let node = Node::start();
+    let room = r#"{"roomName":"tea","persistent":true}"#;
+    node.client().body("POST", "/chatrooms", room).is(201);
+    let xml = format!(
+        "<vCard xmlns='vcard-temp'><PHOTO><TYPE>image/gif</TYPE><BINVAL>{GIF}</BINVAL></PHOTO></vCard>"
+    );
+    let vcard = |room| json!({ "roomVcard": { "room": { "service": "conference", "room": room }, "xml": xml } });
+    let begin = json!({ "begin": { "source": "test", "domain": "example.org", "messages": 0, "about": [] } });
+    let lines = [begin, vcard("tea"), vcard("mug")].map(|line| format!("{line}\n"));
+    let lines = lines.concat();
+    let import = || {
+        let path = format!("/hearth/v1/import?id={}", "0".repeat(64));
+        let body = ("application/x-ndjson", lines.as_bytes());
+        let done = node.client().json().absolute("POST", &path, Some(body));
+        done.value()["kinds"]["room vcards"].clone()
+    };
+    let first = import();
+    assert_eq!((&first["new"], &first["refused"]), (&json!(1), &json!(1)));
+    assert_eq!(import()["same"], 1);
+
+    let mut browser = Browser::logged_in(&node);
+    let page = "room?name=tea@conference.example.org";
+    let picture = "avatar?room=tea%40conference.example.org";
+    assert!(browser.page(page).contains(picture));
+    let shown = browser.open(picture);
+    assert_eq!(shown.header("content-type"), Some("image/gif"));
+    let removed = browser.submit(page, "remove-picture", &[]);
+    assert_eq!(removed.status, 303, "{}", removed.text());
+    assert!(!browser.page(page).contains(picture));
+    assert_eq!(browser.open(picture).status, 404);
 }
 
 #[test]

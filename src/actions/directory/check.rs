@@ -1,5 +1,7 @@
 //! Tries the settings step by step, and says in plain words what is wrong and what to change.
 
+use std::io::ErrorKind;
+
 use serde::Serialize;
 
 use super::logins::{bind, find};
@@ -69,10 +71,7 @@ impl Service {
                 return Ok(check);
             }
         };
-        let idle = without_meaning(&state);
-        let idle: Vec<String> = idle
-            .map(|(key, why)| format!("{key} means nothing here: {why}"))
-            .collect();
+        let idle: Vec<String> = without_meaning(&state).collect();
         check.good(
             "settings",
             match idle.is_empty() {
@@ -206,6 +205,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     const STEP: &str = "people";
     let filter = settings.everybody();
     let (mut names, mut count, mut odd) = (Vec::new(), 0, Vec::new());
+    let (mut has_names, mut has_mail) = (false, false);
     for base in &settings.bases {
         let looked = async {
             let mut results = connection
@@ -214,10 +214,13 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
             while let Some(entry) = results.next().await? {
                 count += 1;
                 match person::read(settings, &entry, Timestamp::now()) {
-                    Ok(found) if names.len() < NAMED_MAX => {
-                        names.push(found.person.username.to_string())
+                    Ok(found) => {
+                        has_names |= found.person.name.is_some();
+                        has_mail |= found.person.email.is_some();
+                        if names.len() < NAMED_MAX {
+                            names.push(found.person.username.to_string());
+                        }
                     }
-                    Ok(_) => {}
                     Err(why) => odd.push(why),
                 }
                 if count >= SEEN_MAX {
@@ -247,6 +250,20 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     if let Some(first) = odd.first() {
         says.push_str(&format!("; {} can have no account: {first}", odd.len()));
     }
+    let has_domains = names.iter().any(|name| name.contains("\\40"));
+    for (is_odd, hint) in [
+        (
+            has_domains,
+            "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
+        ),
+        (!has_names, "; nobody has a full name: check ldap.nameField"),
+        (
+            !has_mail,
+            "; nobody has a mail address: check ldap.emailField",
+        ),
+    ] {
+        says.push_str(if is_odd { hint } else { "" });
+    }
     check.good(STEP, says);
     true
 }
@@ -261,6 +278,7 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
         return true;
     };
     let (mut names, mut count, mut members) = (Vec::new(), 0, 0);
+    let mut has_entries = false;
     for base in &settings.bases {
         let looked = async {
             let mut results = connection
@@ -269,11 +287,12 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
             while let Some(entry) = results.next().await? {
                 count += 1;
                 let member = groups.member.to_ascii_lowercase();
-                let of_group = entry
-                    .attributes
-                    .iter()
-                    .filter(|(name, _)| name.starts_with(&member));
-                members += of_group.map(|(_, values)| values.len()).sum::<usize>();
+                let attributes = entry.attributes.iter();
+                let of_group = attributes.filter(|(name, _)| name.starts_with(&member));
+                for value in of_group.flat_map(|(_, values)| values) {
+                    members += 1;
+                    has_entries |= value.contains(&b'=');
+                }
                 let name = entry.text(&groups.name).filter(|_| names.len() < NAMED_MAX);
                 names.extend(name.map(str::to_owned));
                 if count >= SEEN_MAX {
@@ -299,6 +318,11 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
             "{count} found, such as {}, but nobody is in them: check ldap.groupMemberField (member, uniqueMember or memberUid)",
             names.join(", ")
         ),
+        _ if has_entries == groups.has_names => format!(
+            "{count} found, such as {}, but nobody is found in them: set ldap.posixMode to {}",
+            names.join(", "),
+            !has_entries
+        ),
         _ => format!("{count} found, such as {}", names.join(", ")),
     };
     check.good(STEP, says);
@@ -307,14 +331,16 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
 
 /// What to change if a server cannot be reached.
 fn advice(why: &LdapError, server: &Server) -> String {
+    const OTHER_KIND: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
     match why {
+        LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => OTHER_KIND.into(),
         LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and whether a firewall is between: TLS has mostly port 636, StartTLS port 389".into(),
         LdapError::Certificate(why) if why.contains("another name") => {
             format!("Set ldap.host to the name that the certificate has, instead of {}", server.host)
         }
         LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
         LdapError::Certificate(_) => "The directory server needs a new one".into(),
-        LdapError::Tls(_) | LdapError::Malformed => "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636".into(),
+        LdapError::Tls(_) | LdapError::Malformed => OTHER_KIND.into(),
         LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
         LdapError::TooLarge | LdapError::Filter(_) => String::new(),
     }
@@ -326,7 +352,10 @@ fn search_advice(why: &LdapError) -> &'static str {
         return "The connection broke; try again, or set ldap.readTimeout higher";
     };
     match outcome.code {
-        32 | 34 => "There is no such name: check ldap.baseDN and ldap.alternateBaseDN",
+        32 => "There is no such entry: check ldap.baseDN and ldap.alternateBaseDN",
+        34 => {
+            "Names of entries look like ou=People,dc=example,dc=org: check ldap.baseDN and ldap.alternateBaseDN"
+        }
         4 | 11 => {
             "The server gives no more at once: allow pages (RFC 2696) to ldap.adminDN, or raise its limits there"
         }

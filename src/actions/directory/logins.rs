@@ -197,9 +197,8 @@ impl Service {
             return Ok(());
         }
         let hasher = &self.parts.hasher;
-        let is_known = hasher
-            .verify(user.verifier.clone(), password.clone())
-            .await?;
+        let keys = user.verifier.clone();
+        let is_known = entry.verified.is_some() && hasher.verify(keys, password.clone()).await?;
         let lately = Timestamp::now().earlier(HOUR);
         if is_known && entry.verified.is_some_and(|verified| verified > lately) {
             return Ok(());

@@ -19,7 +19,7 @@ use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::ldap::{self, Connection, LdapError};
-use crate::state::users::{Command as User, Person, Renewal};
+use crate::state::users::{Command as User, Entry, Person, Renewal};
 use crate::state::{Authority, Command, State};
 use crate::telemetry::metrics;
 
@@ -225,16 +225,10 @@ impl Service {
 
     fn with_vcard(&self, state: &State, found: person::Found) -> Person {
         let person::Found { mut person, vcard } = found;
-        person.vcard = vcard.map(|vcard| {
-            let name = person.username.clone();
-            let has_picture = vcard.contains("<PHOTO");
-            let mut split = self.split_vcard(state, name, Some(vcard)).vcard;
-            // Otherwise people choose their pictures themselves.
-            if !has_picture {
-                Arc::make_mut(&mut split.revision).changes.clear();
-            }
-            Arc::new(split)
-        });
+        if let Some(vcard) = vcard {
+            let (split, photo) = self.split_vcard_of_directory(state, &person.username, vcard);
+            (person.vcard, person.entry.photo) = (Some(split.into()), photo);
+        }
         person
     }
 }
@@ -281,7 +275,13 @@ impl Run<'_> {
         self.found.insert(dn::key(&entry.dn), name.clone());
         let former = old.and_then(|old| old.entry.as_ref());
         let new = &found.person.entry;
-        if former.is_some_and(|former| former.digest == new.digest && former.gone.is_none()) {
+        let is_known = |former: &Arc<Entry>| {
+            // Another picture is from a time without a directory.
+            let shows_photo =
+                former.photo.is_none() || former.photo.as_ref() == self.state.vcards.photo(name);
+            former.digest == new.digest && former.gone.is_none() && shows_photo
+        };
+        if former.is_some_and(is_known) {
             return;
         }
         self.bytes += found.vcard.as_ref().map_or(0, String::len);

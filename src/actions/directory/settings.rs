@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::Trouble;
 use super::template::Template;
 use crate::actions::properties::number;
+use crate::actions::properties::registry::REGISTRY;
 use crate::base::escape::unescape_node;
 use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
@@ -209,10 +210,11 @@ impl Settings {
     }
 }
 
-/// The filter that Openfire makes: `{0}` stands for the name that is looked for.
+/// The filter that Openfire makes: `{0}` stands for the name that is looked for. Many copy their own
+/// from its configuration file, which is XML.
 fn filter(state: &State, key: &str, field: &str) -> Result<String, Trouble> {
-    let own = text(state, key);
-    let filter = match own {
+    let own = text(state, key).map(|own| without_wrapping(own).replace("&amp;", "&"));
+    let filter = match &own {
         Some(own) => format!("(&({field}={{0}}){own})"),
         None => format!("({field}={{0}})"),
     };
@@ -220,7 +222,7 @@ fn filter(state: &State, key: &str, field: &str) -> Result<String, Trouble> {
         true => Ok(filter),
         false => Err(wrong(format!(
             "{key} is no filter: {}; an example is (objectClass=person)",
-            own.unwrap_or(&filter)
+            own.as_ref().unwrap_or(&filter)
         ))),
     }
 }
@@ -309,8 +311,12 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
     hosts.filter(|host| !host.is_empty()).map(server).collect()
 }
 
-/// A host may have a port of its own: `ldap1.example.org:10636`, `[2001:db8::1]:636`.
+/// A host may have a port of its own: `ldap1.example.org:10636`, `[2001:db8::1]:636`. Others write an
+/// address, but what it says of TLS is in properties.
 fn address(host: &str, port: u16) -> (String, u16) {
+    let schemes = ["ldap://", "ldaps://"].iter();
+    let mut bare = schemes.filter_map(|scheme| host.strip_prefix(scheme));
+    let host = bare.next().unwrap_or(host).trim_end_matches('/');
     let (name, own) = match host.rsplit_once(':') {
         Some((name, own)) if !name.contains(':') || name.ends_with(']') => (name, own.parse().ok()),
         _ => (host, None),
@@ -337,15 +343,25 @@ fn without_wrapping(text: &str) -> &str {
         .trim()
 }
 
-/// The properties that are set and mean nothing here, each with the reason.
-pub fn without_meaning(state: &State) -> impl Iterator<Item = (&String, &'static str)> {
-    let set = state.properties.iter();
-    set.filter_map(|(key, _)| {
+/// What is wrong with the properties that are set and mean nothing here.
+pub fn without_meaning(state: &State) -> impl Iterator<Item = String> {
+    let keys = state.properties.iter().map(|(key, _)| key);
+    let own = keys.filter(|key| key.starts_with("ldap."));
+    own.filter_map(|key| {
         let is_it = |(own, _): &&(&str, &str)| {
             let rest = key.strip_prefix(own);
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
-        Some((key, WITHOUT_MEANING.iter().find(is_it)?.1))
+        if let Some((_, why)) = WITHOUT_MEANING.iter().find(is_it) {
+            return Some(format!("{key} means nothing here: {why}"));
+        }
+        let mut known = REGISTRY.keys();
+        let known = known.find(|known| known.eq_ignore_ascii_case(key));
+        match known {
+            Some(known) if known == key => None,
+            Some(known) => Some(format!("{key} means nothing: it is written {known}")),
+            None => Some(format!("{key} means nothing here")),
+        }
     })
 }
 
@@ -360,6 +376,8 @@ mod tests {
             ("ldap.example.org:10636", "ldap.example.org", 10636),
             ("ldap.example.org:x", "ldap.example.org:x", 636),
             ("10.0.0.1:389", "10.0.0.1", 389),
+            ("ldap://ldap.example.org/", "ldap.example.org", 636),
+            ("ldaps://ldap.example.org:3269", "ldap.example.org", 3269),
             ("2001:db8::1", "2001:db8::1", 636),
             ("[2001:db8::1]", "2001:db8::1", 636),
             ("[2001:db8::1]:389", "2001:db8::1", 389),

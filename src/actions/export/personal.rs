@@ -28,6 +28,10 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
         ("created", &*time(user.map(|user| user.created))),
         ("modified", &*time(user.map(|user| user.modified))),
         ("locked", &*time(since)),
+        (
+            "last-seen",
+            &*time(state.sessions.last_seen(account.username)),
+        ),
         ("administrator", if is_admin { "true" } else { "" }),
     ];
     xml.open("person", &about)?;

@@ -9,7 +9,8 @@ use std::sync::Arc;
 use super::Source;
 use super::xml::Xml;
 use crate::actions::import::line::{
-    Affiliated, ChatService, Group, Item, Line, Message, Node, Property, Room, RoomName, Subject,
+    Affiliated, ChatService, Group, Item, Line, Message, Node, Property, Room, RoomName, RoomVcard,
+    Subject,
 };
 use crate::actions::pubsub::read;
 use crate::base::jid::{BareJid, Domain};
@@ -64,6 +65,9 @@ pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
     for (address, stored) in rooms() {
         let room = room(&address, stored, domain);
         line(xml, &Line::Room(Box::new(room)))?;
+    }
+    for (address, _) in rooms() {
+        vcard(source, xml, &address)?;
     }
     for address in state.rooms.retired() {
         line(xml, &Line::Retired(name(address, domain)))?;
@@ -123,6 +127,21 @@ fn room(address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
         modified: Some(room.modified),
         affiliations: affiliated.collect(),
     }
+}
+
+fn vcard(source: &Source, xml: &mut Xml, address: &Address) -> io::Result<()> {
+    let Some(item) = source.archive.state.pubsub.vcard_of(address) else {
+        return Ok(());
+    };
+    let found = read(&*source.ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+    let Some((_, vcard)) = found else {
+        return Ok(());
+    };
+    let vcard = RoomVcard {
+        room: name(address, &source.domain),
+        xml: vcard.to_string(),
+    };
+    line(xml, &Line::RoomVcard(vcard))
 }
 
 /// A node of the service. One with many items comes in several parts.

@@ -1,7 +1,7 @@
 //! Keeps the files on the disk of this node as the state has them: fetches what is missing, and deletes
 //! what nobody has any more.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -11,7 +11,6 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 use crate::actions::{Service, ServiceError};
 use crate::state::State;
 use crate::state::files::{FileHash, Files};
-use crate::telemetry::LogRateLimit;
 
 /// How often it is looked for new files.
 const ROUND: Duration = Duration::from_secs(1);
@@ -26,10 +25,9 @@ const SWEEPING: Duration = Duration::from_secs(60);
 
 /// Goes on until the node stops.
 pub async fn keep_up(service: Weak<Service>) {
-    static LIMIT: LogRateLimit = LogRateLimit::new();
     let mut rounds = interval(ROUND);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut complete, mut failed) = (Files::default(), HashSet::new());
+    let (mut complete, mut failed, mut lacks_some) = (Files::default(), HashMap::new(), false);
     let (mut next_fetch, mut next_sweep) = (Instant::now(), Instant::now() + SWEEPING);
     loop {
         rounds.tick().await;
@@ -41,11 +39,14 @@ pub async fn keep_up(service: Weak<Service>) {
             let is_done = service.fetch_missing(&files, &mut failed).await;
             if is_done && failed.is_empty() {
                 complete = files;
+                if std::mem::take(&mut lacks_some) {
+                    tracing::info!("this node has all uploaded files again");
+                }
             } else if is_done {
                 next_fetch = Instant::now() + AGAIN;
-                if let Some(left_out) = LIMIT.due() {
-                    let files = failed.len();
-                    tracing::warn!(files, left_out, "this node lacks uploaded files");
+                if !std::mem::replace(&mut lacks_some, true) {
+                    let (files, why) = (failed.len(), failed.values().next());
+                    tracing::warn!(files, why, "this node lacks uploaded files");
                 }
                 failed.clear();
             }
@@ -84,13 +85,13 @@ impl Service {
         Ok(())
     }
 
-    /// Fetches some files that this node lacks, the newest first, and notes those that it cannot get.
+    /// Fetches some files that this node lacks, the newest first, and notes why it cannot get some.
     /// Returns whether there are no others.
-    async fn fetch_missing(&self, files: &Files, failed: &mut HashSet<FileHash>) -> bool {
+    async fn fetch_missing(&self, files: &Files, failed: &mut HashMap<FileHash, String>) -> bool {
         let cluster = &self.parts.cluster;
         let missing = files.iter().rev().map(|(_, file)| file);
-        let missing =
-            missing.filter(|file| !cluster.files().has(&file.hash) && !failed.contains(&file.hash));
+        let missing = missing
+            .filter(|file| !cluster.files().has(&file.hash) && !failed.contains_key(&file.hash));
         let missing: Vec<_> = missing.take(TOGETHER).collect();
         for file in &missing {
             // One that is on its way is looked for again in the next round.
@@ -99,7 +100,7 @@ impl Service {
             }
             if let Err(error) = cluster.catch_up_with_file(file.hash, file.size).await {
                 tracing::debug!(error, hash = %file.hash, "cannot fetch an uploaded file");
-                failed.insert(file.hash);
+                failed.insert(file.hash, error);
             }
         }
         missing.is_empty()

@@ -22,7 +22,9 @@ use crate::state::users::User;
 use crate::state::{groups::Definition as GroupDefinition, rooms};
 use crate::stream::{Element, StanzaText, ns};
 
-use super::line::{Account, ChatService, Document, Group, Message, Node, Room, RoomName, Roster};
+use super::line::{
+    Account, ChatService, Document, Group, Message, Node, Room, RoomName, RoomVcard, Roster,
+};
 
 /// The largest vCard, in bytes. All nodes keep it in memory.
 pub const VCARD_MAX: usize = 1 << 20;
@@ -108,13 +110,25 @@ fn element(text: &str, most: usize, what: &'static str) -> Checked<Element> {
     read.map_err(|_| wrong(format!("{what} is no XML")))
 }
 
-pub fn vcard(document: Document) -> Checked<(Localpart, String)> {
-    let name = username(&document.username)?;
-    let vcard = element(document.xml.trim(), VCARD_MAX, "the vCard")?;
+/// A vCard, whoever has it.
+pub fn vcard_element(text: &str) -> Checked<Element> {
+    let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
     match vcard.is("vCard", ns::VCARD) {
-        true => Ok((name, document.xml.trim().to_owned())),
+        true => Ok(vcard),
         false => Err(wrong("the vCard is another element")),
     }
+}
+
+pub fn vcard(document: Document) -> Checked<(Localpart, String)> {
+    let name = username(&document.username)?;
+    vcard_element(&document.xml)?;
+    Ok((name, document.xml.trim().to_owned()))
+}
+
+/// The vCard is canonical XML, like all items.
+pub fn room_vcard(vcard: &RoomVcard, server: &Domain) -> Checked<(Address, String)> {
+    let address = address(&vcard.room, server)?;
+    Ok((address, vcard_element(&vcard.xml)?.to_string()))
 }
 
 /// The owner, the key and the element.

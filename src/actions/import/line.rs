@@ -38,6 +38,9 @@ pub enum Line {
     End(Ending),
     /// How the company's directory is reached. Its people come at once, for the rest belongs to them.
     Directory(Directory),
+    /// It comes after its room.
+    RoomVcard(RoomVcard),
+    Seen(Seen),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,6 +124,13 @@ pub struct Item {
     pub publisher: Option<String>,
 }
 
+/// When a user was online last.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Seen {
+    pub username: String,
+    pub at: Timestamp,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blocks {
     pub username: String,
@@ -177,6 +187,13 @@ pub struct Room {
     pub created: Option<Timestamp>,
     pub modified: Option<Timestamp>,
     pub affiliations: Vec<Affiliated>,
+}
+
+/// The vCard of a room, mostly for its picture.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomVcard {
+    pub room: RoomName,
+    pub xml: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

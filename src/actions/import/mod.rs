@@ -23,7 +23,7 @@ use crate::state::{Authority, Command, Refusal, Reply, State};
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 use line::{Beginning, Ending, Line};
-pub use tally::{Done, Fate};
+pub use tally::{Done, Fate, Tally};
 
 /// How many things, and about how many bytes of them, are in one command.
 const TOGETHER: usize = 256;
@@ -136,10 +136,12 @@ impl Service {
             Line::Private(_) => run.private(only!(lines, Private)).await?,
             Line::Blocks(_) => run.blocks(only!(lines, Blocks)).await?,
             Line::Node(_) => run.nodes(only!(lines, Node)).await?,
+            Line::Seen(_) => run.seen(only!(lines, Seen)).await?,
             Line::Roster(_) => run.rosters(only!(lines, Roster)).await?,
             Line::Group(_) => run.groups(only!(lines, Group)).await?,
             Line::Service(_) => run.services(only!(lines, Service)).await?,
             Line::Room(_) => run.rooms(only!(lines, Room)).await?,
+            Line::RoomVcard(_) => run.room_vcards(only!(lines, RoomVcard)).await?,
             Line::Retired(_) => run.retired(only!(lines, Retired)).await?,
             Line::Property(_) => run.properties(only!(lines, Property)).await?,
             Line::Message(_) => run.messages(only!(lines, Message).collect()).await?,
@@ -227,11 +229,16 @@ impl Run<'_> {
     fn refusal(&self, planned: Fate, refusal: Refusal) -> Fate {
         let is_missing = matches!(
             refusal,
-            Refusal::UserNotFound(_) | Refusal::GroupNotFound(_) | Refusal::ServiceNotFound(_)
+            Refusal::UserNotFound(_)
+                | Refusal::GroupNotFound(_)
+                | Refusal::ServiceNotFound(_)
+                | Refusal::RoomNotFound(_)
         );
-        match self.caller.is_trying() && is_missing {
-            true => planned,
-            false => Fate::Refused(refusal.to_string()),
+        match refusal {
+            _ if self.caller.is_trying() && is_missing => planned,
+            // What the company's directory has stays.
+            Refusal::InDirectory(_) => Fate::Different,
+            refusal => Fate::Refused(refusal.to_string()),
         }
     }
 

@@ -6,16 +6,17 @@ use std::sync::Arc;
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::base::secrets::{ScramHash, Verifier};
+use crate::state::Command;
 use crate::state::blocks::Command as Block;
 use crate::state::lockouts::Command as Lockout;
 use crate::state::private::Command as Private;
 use crate::state::pubsub::Split;
 use crate::state::rosters::{Command as Rosters, Contact, List};
+use crate::state::sessions::{Command as Sessions, Seen};
 use crate::state::users::{Command as Users, Transfer, User};
 use crate::state::vcards::Command as Vcard;
-use crate::state::{Command, Refusal};
 
-use super::line::{Account, Blocks, Document, Roster};
+use super::line::{self, Account, Blocks, Document, Roster};
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 use crate::actions::pubsub::{BOOKMARK_LIST, is_on};
@@ -64,14 +65,13 @@ impl Run<'_> {
             if accounts.is_empty() {
                 continue;
             }
+            let names: Vec<String> = accounts.iter().map(|(name, _)| name.to_string()).collect();
             let put = Users::Put(Transfer { accounts, replaces });
             let refusals = self.each(Command::Users(put)).await?;
-            exist.extend(refusals.into_iter().flatten().filter_map(|why| match why {
-                Refusal::UserExists(name) => Some(name),
-                _ => None,
-            }));
+            let kept = names.into_iter().zip(refusals);
+            exist.extend(kept.filter_map(|(name, why)| why.map(|_| name)));
         }
-        // Somebody has made these just now.
+        // Somebody has made these just now, or they belong to the company's directory.
         for (name, fate) in &mut fates {
             if exist.contains(name) {
                 *fate = Fate::Different;
@@ -157,6 +157,30 @@ impl Run<'_> {
             Ok((name, fate, block))
         };
         self.plan(lists, |one| one.username.clone(), plan).await
+    }
+
+    /// Who was here since then is as he is.
+    pub(super) async fn seen(
+        &mut self,
+        all: impl Iterator<Item = line::Seen>,
+    ) -> Result<Fates, ServiceError> {
+        let (mut fates, mut others) = (Vec::new(), Vec::new());
+        for one in all {
+            let fate = match check::username(&one.username) {
+                Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => Fate::Same,
+                Ok(user) => {
+                    others.push(Seen { user, at: one.at });
+                    Fate::New
+                }
+                Err(why) => Fate::Refused(why.to_string()),
+            };
+            fates.push((one.username, fate));
+        }
+        if !others.is_empty() {
+            let take_over = Command::Sessions(Sessions::TakeOver(others));
+            self.refused(take_over).await?;
+        }
+        Ok(fates)
     }
 
     pub(super) async fn rosters(

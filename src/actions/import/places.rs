@@ -11,7 +11,7 @@ use crate::state::rooms::{
 use crate::state::services::Command as Services;
 use crate::state::{Command, groups};
 
-use super::line::{ChatService, Directory, Group, Property, Room, RoomName};
+use super::line::{ChatService, Directory, Group, Property, Room, RoomName, RoomVcard};
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 
@@ -109,6 +109,31 @@ impl Run<'_> {
                 name: UserOrGroup::Jid(admin.into()),
                 once: false,
             }));
+    }
+
+    pub(super) async fn room_vcards(
+        &mut self,
+        all: impl Iterator<Item = RoomVcard>,
+    ) -> Result<Fates, ServiceError> {
+        let mut plans = Vec::new();
+        for one in all {
+            let name = shown(&one.room);
+            plans.push(match check::room_vcard(&one, self.service.domain()) {
+                Ok((room, vcard)) => {
+                    let old = self.service.room_vcard(&self.state, &room).await?;
+                    let fate = self.fate(old.map(|old| *old == *vcard));
+                    let command = match fate {
+                        Fate::New | Fate::Replaced => {
+                            Some(self.service.restored_vcard(room, vcard))
+                        }
+                        _ => None,
+                    };
+                    (name, fate, command.into_iter().collect())
+                }
+                Err(why) => (name, Fate::Refused(why.to_string()), Vec::new()),
+            });
+        }
+        self.carry_out(plans).await
     }
 
     pub(super) async fn retired(

@@ -73,15 +73,20 @@ impl Tally {
         self.new + self.replaced + self.different + self.refused > 0
     }
 
-    /// What became of them, without those of which there are none.
-    pub fn text(&self) -> String {
-        let counts = [
+    /// What became of them.
+    pub fn counts(&self) -> [(u64, &'static str); 5] {
+        [
             (self.new, "new"),
             (self.same, "as before"),
             (self.replaced, "replaced"),
             (self.different, "different here"),
             (self.refused, "refused"),
-        ];
+        ]
+    }
+
+    /// The same without those of which there are none.
+    pub fn text(&self) -> String {
+        let counts = self.counts();
         let counts = counts.iter().filter(|(count, _)| *count > 0);
         let counts: Vec<String> = counts
             .map(|(count, what)| format!("{count} {what}"))
@@ -165,6 +170,8 @@ impl Line {
             Self::Property(_) => "properties",
             Self::End(_) => "end",
             Self::Directory(_) => "directory",
+            Self::RoomVcard(_) => "room vcards",
+            Self::Seen(_) => "last seen",
         }
     }
 
@@ -175,6 +182,7 @@ impl Line {
         const MEMBER: usize = 48;
         REST + match self {
             Self::Vcard(document) | Self::Private(document) => document.xml.len(),
+            Self::RoomVcard(vcard) => vcard.xml.len(),
             Self::Message(message) => message.stanza.len(),
             Self::Roster(roster) => roster.contacts.len() * 2 * MEMBER,
             Self::Group(group) => (group.admins.len() + group.members.len()) * MEMBER,

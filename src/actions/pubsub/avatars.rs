@@ -9,7 +9,9 @@ use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::document::{Element, write_attribute};
 use crate::base::jid::Localpart;
 use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
-use crate::state::pubsub::{AccessModel, Address, Change, Host, Revision, Setting, Split, digest};
+use crate::state::pubsub::{
+    AccessModel, Address, Change, Host, Limits, Revision, Setting, Split, digest,
+};
 use crate::state::vcards::{Command as Vcard, SplitVcard};
 use crate::state::{Command, State};
 
@@ -74,7 +76,7 @@ impl Service {
     /// picture is shown any more.
     ///
     /// # Errors
-    /// [`Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
     pub(in crate::actions) async fn replace_vcard(
         &self,
         caller: &Caller,
@@ -91,7 +93,10 @@ impl Service {
         let command = match vcard {
             // It is no error that there is nothing to delete.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
-            vcard if is_on(&state) => Vcard::Split(self.split_vcard(&state, username, vcard)),
+            vcard if is_on(&state) => {
+                let split = self.split_vcard(&state, username, vcard);
+                Vcard::Split(keeping_text(&state, split))
+            }
             Some(vcard) => Vcard::Set {
                 username,
                 vcard: vcard.into(),
@@ -115,7 +120,8 @@ impl Service {
         let vcard = state.vcards.get(&username);
         // One of format 1 may still be in it.
         let vcard = vcard.map(|text| photo::take(text).map_or(text.to_string(), |(rest, _)| rest));
-        let command = Vcard::Split(self.split_vcard(&state, username, vcard));
+        let split = self.split_vcard(&state, username, vcard);
+        let command = Vcard::Split(keeping_text(&state, split));
         self.act(caller, text, Command::Vcards(command)).await
     }
 
@@ -127,28 +133,35 @@ impl Service {
         vcard: Option<String>,
     ) -> SplitVcard {
         let limits = self.pubsub_limits(&Host::Account(username.clone()));
-        let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
-        let fits = |photo: &Photo| photo.data.len() + AROUND <= most;
-        let taken = vcard.as_deref().and_then(photo::take);
-        let taken = taken.filter(|(_, photo)| fits(photo));
-        let (rest, photo) = match taken {
-            Some((rest, photo)) => (Some(rest), Some(photo)),
-            None => (vcard, None),
+        let vcard = split(state, &username, vcard, limits);
+        SplitVcard { username, vcard }
+    }
+
+    /// The same for a vCard of the company's directory, and the SHA-1 of the photo in it. That takes
+    /// the place of whatever the user shows. Without one he goes on with his own picture, but not
+    /// with the one that the directory had before.
+    pub(in crate::actions) fn split_vcard_of_directory(
+        &self,
+        state: &State,
+        user: &Localpart,
+        vcard: String,
+    ) -> (Split, Option<Arc<str>>) {
+        let photo = photo::take(&vcard).and_then(|(_, photo)| photo.bytes());
+        let photo = photo.map(|picture| photo::digest(&picture).into());
+        let limits = Limits {
+            payload: u32::MAX,
+            items: u32::MAX,
+            bytes: u64::MAX,
+            ..self.pubsub_limits(&Host::Account(user.clone()))
         };
-        let revision = Revision {
-            changes: avatar_changes(state, &username, photo.as_ref()),
-            session: 0,
-            settings: vec![Setting::Access(AccessModel::Open)],
-            limits,
-        };
-        SplitVcard {
-            username,
-            vcard: Split {
-                rest: rest.map(Into::into),
-                was: None,
-                revision: revision.into(),
-            },
+        let mut split = split(state, user, Some(vcard), limits);
+        let entry = state.users.get(user).and_then(|user| user.entry.as_ref());
+        let former = entry.and_then(|entry| entry.photo.as_ref());
+        let shows_former = former.is_some() && former == state.vcards.photo(user);
+        if photo.is_none() && !shows_former {
+            Arc::make_mut(&mut split.revision).changes.clear();
         }
+        (split, photo)
     }
 
     /// Publishes the photo that a user has stored in the time of format 1, unless he has published a
@@ -172,6 +185,45 @@ impl Service {
         let command = Command::Vcards(Vcard::Split(split));
         self.act_alone(command).await.map(drop)
     }
+}
+
+/// Takes the photo out of a vCard, unless it is too large to be published.
+fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits) -> Split {
+    let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
+    let fits = |photo: &Photo| photo.data.len() + AROUND <= most;
+    let taken = vcard.as_deref().and_then(photo::take);
+    let taken = taken.filter(|(_, photo)| fits(photo));
+    let (rest, photo) = match taken {
+        Some((rest, photo)) => (Some(rest), Some(photo)),
+        None => (vcard, None),
+    };
+    let revision = Revision {
+        changes: avatar_changes(state, user, photo.as_ref()),
+        session: 0,
+        settings: vec![Setting::Access(AccessModel::Open)],
+        limits,
+    };
+    Split {
+        rest: rest.map(Into::into),
+        was: None,
+        revision: revision.into(),
+    }
+}
+
+/// Who has his vCard from the company's directory can still choose the photo, if that has none.
+/// Clients write the rest in their own way, so it stays as it is here.
+fn keeping_text(state: &State, mut new: SplitVcard) -> SplitVcard {
+    let entry = state.users.get(&new.username);
+    let entry = entry.and_then(|user| user.entry.as_ref());
+    let stored = state.vcards.get(&new.username);
+    let stored = stored.filter(|_| entry.is_some_and(|entry| entry.has_vcard));
+    if let (Some(stored), Some(rest)) = (stored, &new.vcard.rest)
+        && photo::differs_alone(stored, rest)
+    {
+        new.vcard.was = Some(digest(stored));
+        new.vcard.rest = Some(Arc::clone(stored));
+    }
+    new
 }
 
 /// What has to be published so that a user shows this picture, or none.

@@ -1,11 +1,13 @@
 //! The photo of a vCard (XEP-0054) is a view of the picture that a user publishes (XEP-0084). Here
 //! it is taken out, and put in again where it was.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
 use base64::Engine;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use quick_xml::escape::unescape;
 use sha1::{Digest, Sha1};
 
 use crate::base::document::Element;
@@ -62,6 +64,34 @@ pub fn digests(vcard: &str) -> Vec<String> {
     data.filter_map(bytes)
         .map(|picture| digest(&picture))
         .collect()
+}
+
+/// Whether two vCards say the same about somebody, apart from the photo.
+pub fn differs_alone(one: &str, other: &str) -> bool {
+    let said = |vcard| {
+        let mut said = Vec::new();
+        note(vcard, &Element::parse(vcard)?, "", &mut said);
+        said.sort_unstable();
+        Some(said)
+    };
+    let one = said(one);
+    one.is_some() && one == said(other)
+}
+
+/// Notes all texts in an element, each after the names of the elements around it.
+fn note(vcard: &str, element: &Element, around: &str, said: &mut Vec<String>) {
+    for child in element.children.iter().filter(|one| one.name != "PHOTO") {
+        let name = format!("{around}/{}", child.name);
+        if !child.children.is_empty() {
+            note(vcard, child, &name, said);
+            continue;
+        }
+        let text = child.content(vcard).trim();
+        let text = unescape(text).unwrap_or(Cow::Borrowed(text));
+        if !text.is_empty() {
+            said.push(format!("{name} {text}"));
+        }
+    }
 }
 
 /// Where the photo is in a vCard: the whole element, its type, and its data.
@@ -183,6 +213,20 @@ mod tests {
         ] {
             let with = put(vcard, Some(&photo)).unwrap();
             assert_eq!(take(&with).unwrap().1, photo, "{with}");
+        }
+    }
+
+    #[test]
+    fn clients_write_the_same_person_in_their_own_way() {
+        let own = "<vCard xmlns='vcard-temp'><FN>A &amp; &apos;B&apos;</FN><TEL><WORK/><NUMBER></NUMBER></TEL></vCard>";
+        let same = "<v:vCard xmlns:v='vcard-temp'>\n<v:PHOTO><v:BINVAL>AAAA</v:BINVAL></v:PHOTO><v:FN>A &#38; 'B'</v:FN></v:vCard>";
+        assert!(differs_alone(own, same));
+        for other in [
+            "<vCard xmlns='vcard-temp'/>",
+            "<vCard xmlns='vcard-temp'><FN>A</FN></vCard>",
+            "<vCard",
+        ] {
+            assert!(!differs_alone(own, other), "{other}");
         }
     }
 

@@ -2,12 +2,17 @@
 
 use std::sync::Arc;
 
-use super::{change, is_on, photo};
+use super::photo::{self, Photo};
+use super::{change, is_on};
+use crate::actions::import::check::VCARD_MAX;
 use crate::actions::properties::is_true;
-use crate::actions::{Service, ServiceError};
+use crate::actions::{Caller, Service, ServiceError};
+use crate::base::clock::Timestamp;
 use crate::base::jid::BareJid;
 use crate::state::pubsub::config::ROOM_VCARD;
-use crate::state::pubsub::{Address, Host, Revision};
+use crate::state::pubsub::{
+    Address, Command as PubSub, Host, Limits, Restoration, Restored, Revision,
+};
 use crate::state::rooms::{self, NewVcard};
 use crate::state::{Command, State};
 
@@ -85,6 +90,60 @@ impl Service {
         };
         let command = Command::Rooms(rooms::Command::SetVcard(new));
         self.act_alone(command).await.map(drop)
+    }
+
+    /// The picture of a room, if it has one.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails.
+    pub async fn room_picture(
+        &self,
+        state: &State,
+        room: &rooms::Address,
+    ) -> Result<Option<Photo>, ServiceError> {
+        let vcard = self.room_vcard(state, room).await?;
+        Ok(vcard.and_then(|vcard| Some(photo::take(&vcard)?.1)))
+    }
+
+    /// Takes the vCard with the picture from a room, as an administrator.
+    ///
+    /// # Errors
+    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster cannot answer.
+    pub async fn remove_room_vcard(
+        &self,
+        caller: &Caller,
+        room: rooms::Address,
+    ) -> Result<(), ServiceError> {
+        let address = Address::new(Host::Room(room), ROOM_VCARD);
+        self.remove_pubsub_node(caller, address).await
+    }
+
+    /// Brings the vCard that a room had at another server. It takes the place of another one.
+    pub(in crate::actions) fn restored_vcard(
+        &self,
+        room: rooms::Address,
+        vcard: String,
+    ) -> Command {
+        let (host, now) = (Host::Room(room), Timestamp::now());
+        let limits = Limits {
+            payload: u32::try_from(VCARD_MAX).unwrap_or(u32::MAX),
+            ..self.pubsub_limits(&host)
+        };
+        Command::PubSub(PubSub::Restore(Restoration {
+            address: Address::new(host, ROOM_VCARD),
+            created: now,
+            settings: Vec::new(),
+            affiliations: Vec::new(),
+            subscriptions: Vec::new(),
+            items: vec![Restored {
+                id: id(&vcard).into(),
+                payload: vcard.into(),
+                at: now,
+                publisher: None,
+            }],
+            replaces: true,
+            limits,
+        }))
     }
 }
 

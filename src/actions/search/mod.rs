@@ -11,7 +11,6 @@ use tokio::time::timeout;
 use super::{Service, ServiceError};
 use crate::state::State;
 
-pub use super::people::Wanted as Words;
 pub use people::{Condition, Field, PeopleSearch, fields, people_service};
 pub use rooms::{RoomSearch, offers_rooms};
 

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::Words;
+use crate::actions::people::Words;
 use crate::actions::properties::{given, is_true};
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::State;

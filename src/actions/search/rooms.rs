@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::Words;
+use crate::actions::people::Words;
 use crate::actions::properties::is_true;
 use crate::base::jid::Localpart;
 use crate::state::State;

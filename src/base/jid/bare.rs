@@ -12,7 +12,7 @@ impl BareJid {
     /// Joins prepared parts.
     pub fn new(localpart: Option<&Localpart>, domain: &Domain) -> Self {
         match localpart {
-            Some(localpart) => Self(format!("{localpart}@{domain}").into()),
+            Some(localpart) => Self([localpart.as_str(), "@", domain.as_str()].concat().into()),
             None => Self(domain.as_str().into()),
         }
     }

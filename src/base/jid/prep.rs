@@ -72,6 +72,9 @@ pub(super) fn domain(text: &str) -> Result<Cow<'_, str>, BadJid> {
             DnsLength::Verify,
         )
         .map_err(|_| BadJid::IllegalDomain)?;
+    if ascii == rootless {
+        return Ok(ascii);
+    }
     let again = uts46.to_ascii(
         ascii.as_bytes(),
         DENIED_IN_DOMAIN,

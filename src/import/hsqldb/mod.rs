@@ -10,7 +10,7 @@ mod log;
 mod tests;
 
 use std::collections::HashMap;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -41,6 +41,24 @@ pub fn script(folder: &Path) -> Option<PathBuf> {
         .find(|file| file.is_file())
 }
 
+/// The file with the rows, and the one with what has changed since. When the database is closed, or
+/// from time to time, the rows are written anew. A server that was killed meanwhile has left the old
+/// files behind, and its properties say which ones count.
+fn files(script: &Path) -> (PathBuf, Option<PathBuf>) {
+    let properties = fs::read_to_string(script.with_extension("properties")).unwrap_or_default();
+    let mut lines = properties.lines();
+    let state = lines.find_map(|line| line.trim().strip_prefix("modified="));
+    let log = script.with_extension("log");
+    match state.unwrap_or("yes") {
+        state if state.starts_with("yes-new-files") => {
+            let new = script.with_extension("script.new");
+            (if new.exists() { new } else { script.to_owned() }, None)
+        }
+        "no" => (script.to_owned(), None),
+        _ => (script.to_owned(), log.exists().then_some(log)),
+    }
+}
+
 fn open(file: &Path) -> Result<BufReader<Input>> {
     let named =
         |error: &dyn std::fmt::Display| Problem::new(format!("{}: {error}", file.display()));
@@ -57,19 +75,19 @@ pub fn read<S: Sink>(
     wrap: impl FnOnce(File) -> Box<dyn Read>,
     sink: &mut S,
 ) -> Result<()> {
+    let (rows, changes) = files(script);
     // The first reading finds where long texts are, and which tables there are.
     let mut tables = Tables::new();
     let mut lobs = Lobs::new(script.with_extension("lobs"));
-    let is_empty = each_line(open(script)?, |line| note(&line, &mut tables, &mut lobs))?;
+    let is_empty = each_line(open(&rows)?, |line| note(&line, &mut tables, &mut lobs))?;
     if is_empty {
         return Err(Problem::new(format!("{} is empty", script.display())));
     }
     let mut log = Log::default();
-    let changes = script.with_extension("log");
-    if changes.exists() {
+    if let Some(changes) = changes {
         log.read(open(&changes)?, &mut tables, &mut lobs)?;
     }
-    let file = File::open(script)?;
+    let file = File::open(&rows)?;
     let input = BufReader::new(Input::new(wrap(file))?);
     each_line(input, |line| {
         if let Line::Insert(table, values) = line

@@ -79,6 +79,30 @@ INSERT INTO OFUSER VALUES('do";
 }
 
 #[test]
+#[allow(clippy::unwrap_used)]
+fn a_server_that_was_killed_while_it_wrote_everything_anew_has_two_of_all() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(format!("openfire.{name}"));
+    fs::write(file("script"), SCRIPT).unwrap();
+    fs::write(file("log"), "INSERT INTO OFUSER VALUES('cyd',3)\nCOMMIT\n").unwrap();
+    fs::write(file("script.new"), SCRIPT.replace("bob", "cyd")).unwrap();
+    let found = |state: &str| {
+        fs::write(
+            file("properties"),
+            format!("version=2.7.1\nmodified={state}\n"),
+        )
+        .unwrap();
+        let mut rows = Rows::default();
+        read(&file("script"), |file| Box::new(file), &mut rows).unwrap();
+        let names = rows.0.into_iter().filter_map(|(_, row)| row[0].clone());
+        names.collect::<Vec<_>>().join(" ")
+    };
+    assert_eq!(found("yes"), "ann bob cyd");
+    assert_eq!(found("yes-new-files"), "ann cyd");
+    assert_eq!(found("no"), "ann bob");
+}
+
+#[test]
 fn a_script_that_is_cut_or_empty_is_refused() {
     let cut = &SCRIPT[..SCRIPT.len() - 4];
     for script in [cut, ""] {

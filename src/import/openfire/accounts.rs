@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::{Openfire, prepared, settings};
 use crate::actions::import::check;
-use crate::actions::import::line::{Account, Blocks, Line};
+use crate::actions::import::line::{Account, Blocks, Line, Seen};
 use crate::actions::users::{KEY_MAX, NAME_MAX};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{Jid, Localpart};
@@ -145,7 +145,21 @@ impl Openfire {
             }
         }
         self.report.count("accounts", self.names.len() as u64);
+        self.settle_seen();
         self.settle_blocks();
+    }
+
+    /// When people were online last. Openfire also keeps the words with which they left.
+    fn settle_seen(&mut self) {
+        for row in self.take("ofpresence") {
+            let Some(at) = row.time("offlinedate") else {
+                continue;
+            };
+            if let Some(name) = self.owner(row.name("username"), "a last time online") {
+                let username = name.to_string();
+                self.then.push(Line::Seen(Seen { username, at }));
+            }
+        }
     }
 
     /// With which key passwords are encrypted. It may be encrypted itself.

@@ -1,16 +1,19 @@
-//! XML that belongs to accounts: vCards, and private storage as it was before 4.3.
+//! XML that belongs to accounts: vCards, and private storage as it was before 4.3. Rooms have their
+//! vCards in the same table, under their addresses.
 
 use std::collections::BTreeMap;
 
 use super::{Openfire, prepared};
 use crate::actions::import::check;
-use crate::actions::import::line::{Document, Line};
+use crate::actions::import::line::{Document, Line, RoomName, RoomVcard};
+use crate::base::jid::BareJid;
 use crate::import::row::Row;
+use crate::state::services::label;
 use crate::stream::{Element, ns};
 
 #[derive(Default)]
 pub struct Documents {
-    /// How many things each user has.
+    /// How many things each user or room has.
     vcards: BTreeMap<String, u64>,
     elements: BTreeMap<String, u64>,
     /// What cannot come over, by its owner.
@@ -32,7 +35,7 @@ impl Documents {
                     let why = "a vCard that is too large, and loses its picture";
                     self.bad.push((owner.clone(), why.into()));
                 }
-                check::vcard(mended(document)).map(drop)
+                check::vcard_element(&mended(document).xml).map(drop)
             }
             false => check::private(document).map(drop),
         };
@@ -46,6 +49,11 @@ impl Documents {
             Err(why) => self.bad.push((owner, why.to_string())),
         }
     }
+}
+
+/// Whether the owner is a room: names of users have no such sign.
+fn is_room(owner: &str) -> bool {
+    owner.contains('@')
 }
 
 /// A vCard that is too large loses its picture. Some old clients have left out the namespace.
@@ -77,13 +85,13 @@ fn mended(document: Document) -> Document {
 impl Openfire {
     pub(super) fn settle_documents(&mut self) {
         let documents = &mut self.documents;
-        for (owner, why) in documents.bad.drain(..) {
+        for (owner, why) in documents.bad.extract_if(.., |(owner, _)| !is_room(owner)) {
             self.report.lose(owner, why);
         }
-        let (vcards, elements) = (
-            std::mem::take(&mut documents.vcards),
-            std::mem::take(&mut documents.elements),
-        );
+        let vcards = std::mem::take(&mut documents.vcards).into_iter();
+        let (of_rooms, vcards) = vcards.partition(|(owner, _)| is_room(owner));
+        documents.vcards = of_rooms;
+        let elements = std::mem::take(&mut documents.elements);
         let mut known = |counts: BTreeMap<String, u64>, what| -> u64 {
             let counts = counts.into_iter();
             let counts = counts.filter(|(name, _)| self.owner(name, what).is_some());
@@ -94,6 +102,39 @@ impl Openfire {
         self.report.count("elements of private storage", elements);
     }
 
+    /// The same for rooms, which are known now.
+    pub(super) fn settle_room_vcards(&mut self) {
+        let Documents { vcards, bad, .. } = std::mem::take(&mut self.documents);
+        for (room, why) in bad {
+            self.report.lose(room, why);
+        }
+        let is_here =
+            |room: &String| BareJid::parse(room).is_ok_and(|room| self.messages.has_room(&room));
+        let (here, gone): (Vec<_>, Vec<_>) = vcards.into_keys().partition(is_here);
+        self.report.count("vCards of rooms", here.len() as u64);
+        if !gone.is_empty() {
+            let what = format!("vCards of {} rooms", gone.len());
+            self.report.lose(what, "these rooms are gone");
+        }
+    }
+
+    fn room_vcard(&self, document: Document) -> Option<Line> {
+        let (server, jid) = (
+            self.domain.as_ref()?,
+            BareJid::parse(&document.username).ok()?,
+        );
+        let room = RoomName {
+            service: label(jid.domain(), server).to_owned(),
+            room: jid.node()?.to_owned(),
+        };
+        let xml = mended(document).xml;
+        let vcard = RoomVcard { room, xml };
+        check::room_vcard(&vcard, server).ok()?;
+        self.messages
+            .has_room(&jid)
+            .then_some(Line::RoomVcard(vcard))
+    }
+
     /// What a row is here; `None` if it cannot come over.
     pub(super) fn document(&self, table: &str, mut row: Row) -> Option<Line> {
         let is_vcard = table == "ofvcard";
@@ -102,6 +143,9 @@ impl Openfire {
             username: row.take("username").unwrap_or_default(),
             xml: row.take(column).unwrap_or_default(),
         };
+        if is_vcard && is_room(&document.username) {
+            return self.room_vcard(document);
+        }
         prepared(&document.username).filter(|name| self.is_known(name))?;
         if is_vcard {
             let document = mended(document);

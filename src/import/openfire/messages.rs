@@ -53,6 +53,11 @@ impl Messages {
         self.rooms.insert(id, room);
     }
 
+    /// Whether the room with this address comes over.
+    pub fn has_room(&self, address: &BareJid) -> bool {
+        self.addresses.contains(address.as_str())
+    }
+
     pub fn note(&mut self, table: &str, row: &Row, parts: &Parts, tally: &mut Tally) {
         let part = match table {
             "ofoffline" => Part::Messages,

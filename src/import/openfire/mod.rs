@@ -22,7 +22,7 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::belongings::Belongings;
+use super::belongings::{self, Belongings, Documents};
 use super::kind::Kind;
 use super::letters::Letters;
 use super::merge::{self, Tally};
@@ -39,13 +39,14 @@ use nodes::Published;
 pub use settings::ACCESS;
 
 /// The tables that are kept as they are.
-const SMALL: [&str; 19] = [
+const SMALL: [&str; 20] = [
     "ofversion",
     "ofproperty",
     "ofuser",
     "ofuserscram",
     "ofuserprop",
     "ofuserflag",
+    "ofpresence",
     "ofgroup",
     "ofgroupuser",
     "ofgroupprop",
@@ -270,10 +271,7 @@ impl Openfire {
         }
         for (table, rows) in std::mem::take(&mut self.others) {
             let what = format!("{table} ({rows} rows)");
-            let why = match table.as_str() {
-                "ofpresence" => "when people were last there, which nobody can ask here",
-                _ => "a table that has no place here, such as those of plugins",
-            };
+            let why = "a table that has no place here, such as those of plugins";
             self.report.lose(what, why);
         }
     }
@@ -320,6 +318,7 @@ impl Openfire {
         self.settle_groups(&domain);
         self.heed(Part::Rooms);
         self.settle_rooms(&domain);
+        self.settle_room_vcards();
         self.report.heed(true);
         self.settle_messages();
         self.settle_settings(&domain);
@@ -358,11 +357,15 @@ impl Openfire {
         let mut second = Second {
             openfire: &self,
             belongings,
+            of_rooms: Documents::new(),
             kept: merge::Messages::new(),
         };
         read(path, kind, wrap, &mut second)?;
         let Second {
-            belongings, kept, ..
+            belongings,
+            of_rooms,
+            kept,
+            ..
         } = second;
         let parts = &self.options.parts;
         belongings.give(&mut |line| match parts.has_line(&line) {
@@ -370,6 +373,7 @@ impl Openfire {
             false => Ok(()),
         })?;
         self.then.drain(..).try_for_each(&mut *take)?;
+        belongings::give(of_rooms, take)?;
         merge::give(kept, take)?;
         self.last.drain(..).try_for_each(&mut *take)?;
         let admin = passwords::strengthen(admin, iterations);
@@ -381,6 +385,8 @@ impl Openfire {
 struct Second<'o> {
     openfire: &'o Openfire,
     belongings: Belongings,
+    /// What needs its room first.
+    of_rooms: Documents,
     kept: merge::Messages,
 }
 
@@ -388,7 +394,8 @@ impl Sink for Second<'_> {
     fn wants(&self, table: &str) -> bool {
         let parts = &self.openfire.options.parts;
         match table {
-            "ofvcard" | "ofprivate" => parts.has(Part::Users),
+            "ofvcard" => parts.has(Part::Users) || parts.has(Part::Rooms),
+            "ofprivate" => parts.has(Part::Users),
             "ofpubsubitem" => parts.has(Part::Users) || parts.has(Part::Rooms),
             "ofoffline" => parts.has(Part::Messages),
             "ofmucconversationlog" | "ofmessagearchive" => parts.has(Part::History),
@@ -400,6 +407,7 @@ impl Sink for Second<'_> {
         let openfire = self.openfire;
         match table {
             "ofvcard" | "ofprivate" => match openfire.document(table, row) {
+                Some(vcard @ Line::RoomVcard(_)) => Ok(self.of_rooms.push((), &vcard)?),
                 Some(document) => self.belongings.document(&document),
                 None => Ok(()),
             },

@@ -44,7 +44,7 @@ struct Found {
     is_collection: bool,
     /// Whether only the owner can read it.
     is_private: bool,
-    /// How many elements of private storage it has, and how many other items.
+    /// How many items look like elements of private storage, and how many other ones it has.
     elements: u64,
     items: u64,
     /// Why others cannot come over.
@@ -58,13 +58,22 @@ impl Found {
     fn is_storage(&self) -> bool {
         self.is_private && self.items == 0
     }
+
+    /// Whether items that look like elements of private storage are some: others can read the rest.
+    fn has_elements(&self, node: &str) -> bool {
+        self.is_private || is_bookmark_list(node)
+    }
 }
 
-/// An element that a client has stored has no client as its publisher. All bookmarks in one list are
-/// the same element, however they came.
-fn is_element(row: &Row) -> bool {
-    let is_stored = row.name("id") == CURRENT && !row.name("jid").contains('/');
-    is_stored || row.name("nodeid") == ns::BOOKMARK_LIST
+/// An element that a client has stored has no client as its publisher.
+fn looks_stored(row: &Row) -> bool {
+    row.name("id") == CURRENT && !row.name("jid").contains('/')
+        || is_bookmark_list(row.name("nodeid"))
+}
+
+/// All bookmarks in one list are the same element of private storage, however they came.
+fn is_bookmark_list(node: &str) -> bool {
+    node == ns::BOOKMARK_LIST
 }
 
 impl Nodes {
@@ -98,7 +107,7 @@ impl Nodes {
             "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
                 found.bad.push("an item without a name".into());
             }
-            "ofpubsubitem" => match is_element(row) {
+            "ofpubsubitem" => match looks_stored(row) {
                 true => {
                     let document = Document {
                         username: CURRENT.into(), // nobody's name matters here
@@ -209,6 +218,9 @@ impl Openfire {
             } else {
                 self.find_owner(&shown, &mut found.node, domain);
             }
+            if !found.has_elements(name) {
+                found.items += std::mem::take(&mut found.elements);
+            }
             if found.is_private && found.items + found.elements == 0 {
                 self.report.lose(&shown, "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped");
             }
@@ -231,7 +243,7 @@ impl Openfire {
         self.nodes = nodes;
         self.report.count("elements of private storage", elements);
         self.report.count("nodes of publish-subscribe", count);
-        self.report.count("items in these nodes", items);
+        self.report.count("published items", items);
     }
 
     /// A node of the service ends with its last owner, so one without gets an administrator.
@@ -260,7 +272,7 @@ impl Openfire {
         if !check::is_node_name(row.name("id")) {
             return None;
         }
-        let is_element = is_element(&row);
+        let is_element = looks_stored(&row) && found.has_elements(&key.1);
         let payload = row.take("payload").unwrap_or_default();
         check::payload(&payload).ok()?;
         if is_element {

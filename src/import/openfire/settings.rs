@@ -126,7 +126,7 @@ impl Openfire {
         }
         self.report.heed(true);
         if has_secret && !self.options.api_access {
-            let why = "programs that call the API need the new secret; with --api-access they go on with the old one";
+            let why = "programs that call the API need the new secret; with --api-access, or its tick in the console, they go on with the old one";
             self.report.lose("the REST API", why);
         }
     }

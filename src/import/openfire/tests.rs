@@ -202,6 +202,30 @@ fn one_bad_value_keeps_nothing_else_away() {
 }
 
 #[test]
+fn a_room_comes_before_its_picture() {
+    let photo = "<PHOTO><BINVAL>R0lGODlh</BINVAL></PHOTO>";
+    let vcards = format!(
+        "username, vcard\nlobby@conference.example.org\t<vCard xmlns='vcard-temp'>{photo}</vCard>\n\
+         gone@conference.example.org\t<vCard xmlns='vcard-temp'/>"
+    );
+    let (report, lines) = read_with(&[("ofvcard", &vcards)]);
+    named(
+        &report,
+        &[
+            "1 vCards of rooms\n",
+            "vCards of 1 rooms: these rooms are gone",
+        ],
+    );
+    let place = |is_it: fn(&Line) -> bool| lines.iter().position(is_it);
+    let room = place(|line| matches!(line, Line::Room(_)));
+    let vcard = place(|line| match line {
+        Line::RoomVcard(vcard) => vcard.room.room == "lobby" && vcard.xml.contains("R0lGODlh"),
+        _ => false,
+    });
+    assert!(room.is_some() && room < vcard, "{lines:?}");
+}
+
+#[test]
 fn whatever_stays_behind_is_named() {
     let (report, lines) = read_with(&[
         (
@@ -244,4 +268,26 @@ fn whatever_stays_behind_is_named() {
         _ => false,
     };
     assert!(lines.iter().any(is_restricted));
+}
+
+#[test]
+fn what_contacts_can_read_is_no_private_storage_whoever_published_it() {
+    let nodes = "serviceid, nodeid, leaf, accessmodel\n\
+        ann@example.org\turn:keys\t1\tpresence\n\
+        ann@example.org\turn:notes\t1\twhitelist";
+    let items = "serviceid, nodeid, id, jid, payload\n\
+        ann@example.org\turn:keys\tcurrent\tann@example.org\t<keys xmlns=\"urn:keys\"/>\n\
+        ann@example.org\turn:notes\tcurrent\tann@example.org\t<notes xmlns=\"urn:notes\"/>";
+    let (_, lines) = read_with(&[("ofpubsubnode", nodes), ("ofpubsubitem", items)]);
+    let published = lines.iter().filter_map(|line| match line {
+        Line::Node(node) => Some(&*node.name),
+        _ => None,
+    });
+    assert_eq!(published.collect::<Vec<_>>(), ["urn:keys"]);
+    let stored = lines.iter().filter_map(|line| match line {
+        Line::Private(document) => Some(&*document.xml),
+        _ => None,
+    });
+    let stored: Vec<_> = stored.collect();
+    assert_eq!(stored, ["<notes xmlns=\"urn:notes\"/>"]);
 }

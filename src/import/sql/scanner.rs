@@ -227,9 +227,11 @@ impl<R: Read> Scanner<R> {
             "MySQL dump",
             "MariaDB dump",
         ];
+        // Other tools name the server in the same words, and do not say when they are done.
+        let title = comment.trim_start_matches(['-', ' ']);
         if comment.contains("dump complete") || comment.contains("Dump completed") {
             self.comments.complete += 1;
-        } else if BEGUN.iter().any(|words| comment.contains(words)) {
+        } else if BEGUN.iter().any(|words| title.starts_with(words)) {
             self.comments.begun += 1;
         }
     }

@@ -123,6 +123,12 @@ proptest! {
 }
 
 #[test]
+fn a_tool_that_does_not_say_when_it_is_done_needs_no_last_line() {
+    let dump = "-- Adminer 4.8.1 MySQL 10.11.6-MariaDB dump\nCREATE TABLE t (a int);\n";
+    assert!(rows(dump.as_bytes(), true).is_ok());
+}
+
+#[test]
 fn dumps_of_two_servers_are_refused() {
     let one = "CREATE TABLE `ofUser` (`username` text);\n";
     let dump = |first, second| format!("USE `{first}`;\n{one}USE `{second}`;\n{one}");

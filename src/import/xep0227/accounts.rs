@@ -5,16 +5,16 @@ use std::path::Path;
 
 use super::nodes::{self, Nodes};
 use super::own::Own;
-use super::second::Second;
+use super::second::{Second, To};
 use super::{Take, archived, read, stamp, time, vcard4};
 use crate::actions::export::{JSON, PERSON};
 use crate::actions::import::check;
-use crate::actions::import::line::{Account, Blocks, Contact, Line, Roster};
+use crate::actions::import::line::{Account, Blocks, Contact, Line, Roster, Seen};
 use crate::actions::rosters::NICKNAME_MAX;
 use crate::base::clock::Timestamp;
 use crate::base::jid::{Domain, Jid, Localpart};
 use crate::base::secrets::{Credential, ScramHash, Secret};
-use crate::import::belongings::Belongings;
+use crate::import::belongings::{self, Belongings, Documents};
 use crate::import::merge::{self, Tally};
 use crate::import::passwords::{self, Person, credential};
 use crate::import::problem::{Problem, Result};
@@ -39,6 +39,7 @@ pub struct Accounts {
     /// What is small, by its owner.
     rosters: BTreeMap<Localpart, Roster>,
     blocks: BTreeMap<Localpart, Vec<String>>,
+    seen: Vec<Line>,
     nodes: Nodes,
     /// Who has a vCard, and whether it is only one of the newer kind.
     vcards: BTreeMap<Localpart, bool>,
@@ -159,11 +160,16 @@ impl Accounts {
             let username = name.to_string();
             take(Line::Blocks(Blocks { username, jids }))?;
         }
+        self.seen.into_iter().try_for_each(&mut take)?;
         let (places, nodes) = self.nodes.into_places();
         let mut belongings = Belongings::new(nodes);
-        let mut kept = merge::Messages::new();
+        let (mut of_rooms, mut kept) = (Documents::new(), merge::Messages::new());
         if let Some(domain) = &self.domain {
-            let to = (&mut belongings, &mut kept);
+            let to = To {
+                belongings: &mut belongings,
+                of_rooms: &mut of_rooms,
+                kept: &mut kept,
+            };
             let mut second = Second::new(domain, &parts, (&places, &self.vcards), to);
             read(path, wrap, &mut second)?;
         }
@@ -172,6 +178,7 @@ impl Accounts {
             take(Line::Roster(roster))?;
         }
         self.own.places.into_iter().try_for_each(&mut take)?;
+        belongings::give(of_rooms, &mut take)?;
         merge::give(kept, &mut take)?;
         self.own.properties.into_iter().try_for_each(&mut take)?;
         passwords::strengthen(admin, 0)
@@ -229,6 +236,9 @@ impl Accounts {
             Some((key.to_owned(), one.text().into_owned()))
         });
         account.properties = properties.collect();
+        let username = account.username.clone();
+        let seen = stamp("last-seen").map(|at| Line::Seen(Seen { username, at }));
+        self.seen.extend(seen);
     }
 
     fn roster(&mut self, owner: &str, element: &Element) {

@@ -43,6 +43,7 @@ impl Own {
             Line::Service(service) => check::service(service.clone(), domain).map(drop),
             Line::Group(group) => check::group(group.clone(), domain).map(drop),
             Line::Room(room) => check::room((**room).clone(), domain).map(drop),
+            Line::RoomVcard(vcard) => check::room_vcard(vcard, domain).map(drop),
             Line::Message(message) => check::message(message.clone(), domain).map(drop),
             _ => Ok(()),
         };
@@ -60,6 +61,7 @@ impl Own {
                 report.count("rooms", 1);
                 self.places.push(line);
             }
+            Line::RoomVcard(_) => report.count("vCards of rooms", 1),
             Line::Retired(_) => self.places.push(line),
             Line::Property(property) => {
                 let is_access = ACCESS.contains(&property.key.as_str());

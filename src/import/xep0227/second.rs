@@ -9,7 +9,7 @@ use crate::actions::import::check;
 use crate::actions::import::line::{Document, Line, Message};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{Domain, Localpart};
-use crate::import::belongings::Belongings;
+use crate::import::belongings::{Belongings, Documents};
 use crate::import::merge::{self, Kept};
 use crate::import::problem::Result;
 use crate::import::{Part, Parts};
@@ -23,8 +23,15 @@ pub struct Second<'t> {
     vcards: &'t BTreeMap<Localpart, bool>,
     /// Things that came already, since some exports repeat them.
     known: BTreeSet<String>,
-    belongings: &'t mut Belongings,
-    kept: &'t mut merge::Messages,
+    to: To<'t>,
+}
+
+/// Where things go until it is their turn.
+pub struct To<'t> {
+    pub belongings: &'t mut Belongings,
+    /// What needs its room first.
+    pub of_rooms: &'t mut Documents,
+    pub kept: &'t mut merge::Messages,
 }
 
 impl<'t> Second<'t> {
@@ -32,7 +39,7 @@ impl<'t> Second<'t> {
         domain: &'t Domain,
         parts: &'t Parts,
         (places, vcards): (&'t Places, &'t BTreeMap<Localpart, bool>),
-        (belongings, kept): (&'t mut Belongings, &'t mut merge::Messages),
+        to: To<'t>,
     ) -> Self {
         Self {
             domain,
@@ -40,8 +47,7 @@ impl<'t> Second<'t> {
             places,
             vcards,
             known: BTreeSet::new(),
-            belongings,
-            kept,
+            to,
         }
     }
 
@@ -69,7 +75,7 @@ impl<'t> Second<'t> {
         let id = stanza.attr("id").unwrap_or_default();
         let at = message.at.0;
         let kept = Kept::new(message, &[&body.unwrap_or_default(), id], is_copied);
-        Ok(self.kept.push((at, 0), &kept)?)
+        Ok(self.to.kept.push((at, 0), &kept)?)
     }
 
     fn document(
@@ -82,7 +88,7 @@ impl<'t> Second<'t> {
         if !self.known.insert(key) {
             return Ok(());
         }
-        self.belongings.document(&line(Document {
+        self.to.belongings.document(&line(Document {
             username: owner.to_owned(),
             xml: element.to_string(),
         }))
@@ -104,7 +110,7 @@ impl<'t> Second<'t> {
         let place = self.places.get(&(name, node.to_owned()));
         let is_good = check::is_node_name(&item.id) && check::payload(&item.payload).is_ok();
         match place.filter(|_| is_good) {
-            Some(place) => self.belongings.item(*place, &item),
+            Some(place) => self.to.belongings.item(*place, &item),
             None => Ok(()),
         }
     }
@@ -120,7 +126,8 @@ impl<'t> Second<'t> {
                     None => Ok(()),
                 }
             }
-            Some(line @ Line::Node(_)) => self.belongings.document(&line),
+            Some(line @ Line::Node(_)) => self.to.belongings.document(&line),
+            Some(line @ Line::RoomVcard(_)) => Ok(self.to.of_rooms.push((), &line)?),
             _ => Ok(()),
         }
     }

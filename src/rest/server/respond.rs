@@ -64,8 +64,8 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
         (header::CACHE_CONTROL, "no-store"),
     ];
     let mut response = HttpResponse::build(status);
-    for header in HEADERS {
-        response.insert_header(header);
+    for (name, value) in HEADERS {
+        response.insert_header((name, header::HeaderValue::from_static(value)));
     }
     response
 }

@@ -96,6 +96,7 @@ fn a_failure_can_stop_a_job() {
 fn a_job_stops_when_its_key_is_gone() {
     let mut world = World::default();
     let create = Key::Create {
+        by: None,
         name: "portal".into(),
         rights: Rights {
             scopes: ["users:write".parse().unwrap()].into(),

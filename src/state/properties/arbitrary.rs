@@ -12,12 +12,17 @@ pub fn command() -> BoxedStrategy<Command> {
             Just("a.b"),
             Just("a.b.c"),
             Just("ab"),
-            Just("secret")
+            Just("secret"),
+            Just(WELCOME)
         ]
         .prop_map(String::from)
     };
     prop_oneof![
         (key(), "[xyz]{0,3}").prop_map(|(key, value)| Command::Set { key, value }),
+        Just(Command::Set {
+            key: WELCOME_ENABLED.into(),
+            value: "true".into()
+        }),
         (key(), "[xyz]{0,3}", any::<bool>()).prop_map(|(key, value, registered)| {
             Command::Update {
                 key,

@@ -103,8 +103,12 @@ impl Collection for PubSub {
                 self.clear(&Host::Room(room));
                 Output::default()
             }
-            Effect::ItemsRevised { host, revision } => {
-                let revise = |all: &mut Self| all.revise(cx, &host, &revision);
+            Effect::ItemsRevised {
+                host,
+                revision,
+                overrules,
+            } => {
+                let revise = |all: &mut Self| all.revise(cx, &host, &revision, overrules);
                 let (mut output, effect) = self.watching_picture(&host, revise);
                 output.effects.extend(effect);
                 output

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Address, Affiliation, Restoration, Setting, Subscription};
+use super::config::{AVATAR_DATA, AVATAR_METADATA};
+use super::{Address, Affiliation, Host, Restoration, Setting, Subscription};
 use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Jid};
+use crate::base::jid::{BareJid, Jid, Localpart};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
@@ -166,6 +167,23 @@ impl Command {
             | Self::SetAffiliations(AffiliationChanges { address, .. })
             | Self::Restore(Restoration { address, .. }) => address,
         }
+    }
+
+    /// The user whose picture it may change.
+    pub fn portrayed(&self) -> Option<&Localpart> {
+        let is_about_people = matches!(
+            self,
+            Self::Subscribe(_)
+                | Self::Unsubscribe(_)
+                | Self::SetSubscriptions(_)
+                | Self::SetAffiliations(_)
+        );
+        let Address { host, node } = self.address();
+        let Host::Account(user) = host else {
+            return None;
+        };
+        let has_picture = [AVATAR_DATA, AVATAR_METADATA].contains(&&**node);
+        (has_picture && !is_about_people).then_some(user)
     }
 
     pub(super) fn by(&self) -> Option<&Actor> {

@@ -66,7 +66,11 @@ impl Restoration {
         let mut names: Vec<Localpart> = named.filter_map(BareJid::localpart).chain(host).collect();
         names.sort_unstable();
         names.dedup();
-        names.into_iter().map(Question::User).collect()
+        let room = match &self.address.host {
+            Host::Room(room) => Some(Question::Room(room.clone())),
+            Host::Service | Host::Account(_) => None,
+        };
+        names.into_iter().map(Question::User).chain(room).collect()
     }
 
     /// The node without items.
@@ -105,10 +109,14 @@ impl PubSub {
         new: &Restoration,
         facts: &Facts,
     ) -> Result<Output, Refusal> {
-        if let Host::Account(name) = &new.address.host
-            && facts.user(name).is_none()
-        {
-            return Err(Refusal::UserNotFound(name.to_string()));
+        match &new.address.host {
+            Host::Account(name) if facts.user(name).is_none() => {
+                return Err(Refusal::UserNotFound(name.to_string()));
+            }
+            Host::Room(room) if facts.room(room).is_none() => {
+                return Err(Refusal::RoomNotFound(room.room.to_string()));
+            }
+            _ => {}
         }
         let people = People { cx, facts };
         let old = self.find(&new.address).ok();

@@ -45,6 +45,12 @@ pub struct Split {
 }
 
 impl Split {
+    /// Whether only items change, and what stays where it is was the same before.
+    pub fn keeps_rest(&self) -> bool {
+        let rest = self.rest.as_deref().map(digest);
+        rest.is_some() && rest == self.was
+    }
+
     /// Whether what is there is still what the change is based on.
     pub fn is_current(&self, stored: Option<&Arc<str>>) -> bool {
         let is_it = |was| stored.is_some_and(|text| digest(text) == was);
@@ -58,7 +64,14 @@ pub fn digest(text: &str) -> [u8; 32] {
 }
 
 impl PubSub {
-    pub(super) fn revise(&mut self, cx: &Context, host: &Host, new: &Revision) -> Output {
+    /// `overrules` makes the changes whatever the account has published or set in the nodes.
+    pub(super) fn revise(
+        &mut self,
+        cx: &Context,
+        host: &Host,
+        new: &Revision,
+        overrules: bool,
+    ) -> Output {
         let mut output = Output::default();
         for change in &new.changes {
             let address = Address {
@@ -67,13 +80,14 @@ impl PubSub {
             };
             let found = self.find(&address).ok();
             let item = found.as_ref().and_then(|node| node.item(&change.id));
-            if item.map(|item| item.number) != change.was {
+            if item.map(|item| item.number) != change.was && !overrules {
                 continue;
             }
-            let node = found.unwrap_or_else(|| {
-                let config = Config::of(&address).with(&new.settings);
-                Node::new(config, cx.at)
-            });
+            let config = || Config::of(&address).with(&new.settings);
+            let mut node = found.unwrap_or_else(|| Node::new(config(), cx.at));
+            if overrules {
+                node.config = config();
+            }
             match &change.payload {
                 Some(payload) => {
                     let item = NewItem {

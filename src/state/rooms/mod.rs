@@ -318,6 +318,7 @@ impl Rooms {
         Ok(Output::with_effect(Effect::ItemsRevised {
             host: Host::Room(new.address),
             revision: new.revision,
+            overrules: false,
         }))
     }
 

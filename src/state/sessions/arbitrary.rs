@@ -97,6 +97,14 @@ fn relocation() -> impl Strategy<Value = Move> {
     })
 }
 
+fn seen() -> impl Strategy<Value = Seen> {
+    (jid(), 0..9_i64).prop_filter_map("a name", |(jid, at)| {
+        let user = jid.bare.localpart()?;
+        let at = Timestamp(at);
+        Some(Seen { user, at })
+    })
+}
+
 pub fn command() -> BoxedStrategy<Command> {
     prop_oneof![
         6 => new_session().prop_map(Command::Open),
@@ -112,6 +120,7 @@ pub fn command() -> BoxedStrategy<Command> {
         1 => "[a-z]{0,8}".prop_map(|body| Command::Broadcast(body.into())),
         1 => received().prop_map(Command::Received),
         3 => relocation().prop_map(Command::Move),
+        1 => vec(seen(), 0..4).prop_map(Command::TakeOver),
         1 => (jid(), serial()).prop_map(|(jid, serial)| Command::Lost(Named { jid, serial })),
         1 => "[a-z]{0,8}".prop_map(|text| Command::Announce(Announcement { subject: "news".into(), text: text.into() })),
     ]

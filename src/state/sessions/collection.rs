@@ -6,7 +6,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Announcement, Command, EndReason, Named, Session, Sessions};
+use super::{Activity, Announcement, Command, EndReason, Named, Seen, Session, Sessions};
+use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart, Resource};
 use crate::state::changes::{Kind, Touch, differing, touches};
 use crate::state::encoding::{self, DecodeError};
@@ -19,6 +20,8 @@ enum Record {
     Session(Arc<Session>),
     Over(u64),
     Ended(u64, u64),
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Seen(Seen),
 }
 
 impl Collection for Sessions {
@@ -28,6 +31,10 @@ impl Collection for Sessions {
         match command {
             Command::Open(new) => new.questions(),
             Command::Move(to) => vec![Question::IsUp(to.node, to.incarnation)],
+            Command::TakeOver(others) => {
+                let user = |one: &Seen| Question::User(one.user.clone());
+                others.iter().map(user).collect()
+            }
             _ => Vec::new(),
         }
     }
@@ -41,6 +48,69 @@ impl Collection for Sessions {
     }
 
     fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        let output = self.carry_out(cx, command, facts)?;
+        self.note_ends(cx, &output);
+        Ok(output)
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let output = self.follow(cx, effect);
+        self.note_ends(cx, &output);
+        output
+    }
+
+    /// Sessions come and go. What they do meanwhile is too much for the feed.
+    fn track(&mut self) {
+        self.by_user.track();
+    }
+
+    fn touched(&mut self, _: &Context) -> Vec<Touch> {
+        let before = self.by_user.tracked();
+        let none = OrdMap::new();
+        let name = |_: &Resource, session: &Arc<Session>| session.jid.to_string();
+        let serial = |session: &Arc<Session>| Some(session.serial);
+        let users = self.by_user.since(&before);
+        let of_user = |(_, old, new): (&Localpart, Option<_>, Option<_>)| {
+            let changed = differing(old.unwrap_or(&none), new.unwrap_or(&none));
+            touches(Kind::Sessions, changed, name, serial)
+        };
+        users.flat_map(of_user).collect()
+    }
+
+    fn records(&self) -> Records<'_> {
+        let sessions = self.by_user.values().flat_map(OrdMap::values);
+        let sessions = sessions.cloned().map(Record::Session);
+        let over = self.over.iter().copied().map(Record::Over);
+        let ended = self.ended.iter();
+        let ended = ended.map(|(serial, last)| Record::Ended(*serial, *last));
+        let seen = self.seen.iter().map(|(user, at)| {
+            Record::Seen(Seen {
+                user: user.clone(),
+                at: *at,
+            })
+        });
+        let records = sessions.chain(over).chain(ended).chain(seen);
+        Box::new(records.map(|record| encoding::record(&record)))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        match encoding::decode(record)? {
+            Record::Session(session) => self.put(session),
+            Record::Over(incarnation) => drop(self.over.insert(incarnation)),
+            Record::Ended(serial, last) => self.ended.push_back((serial, last)),
+            Record::Seen(Seen { user, at }) => drop(self.seen.insert(user, at)),
+        }
+        Ok(())
+    }
+}
+
+impl Sessions {
+    fn carry_out(
         &mut self,
         cx: &Context,
         command: Command,
@@ -114,15 +184,22 @@ impl Collection for Sessions {
                 let lost = Arc::clone(self.current(&jid, serial)?);
                 return Ok(self.end(vec![lost], EndReason::NodeGone));
             }
+            Command::TakeOver(others) => self.take_over(others, facts),
         }
         Ok(Output::default())
     }
 
-    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+    fn follow(&mut self, cx: &Context, effect: Effect) -> Output {
         match effect {
             Effect::UserLocked(name) | Effect::Expelled(name) => self.end_all_of(&name),
-            Effect::UserDeleted(name) => self.end_all_under(cx, &name, None),
-            Effect::UserRenamed { from, to } => self.end_all_under(cx, &from, Some(&to)),
+            Effect::UserDeleted(name) => {
+                self.seen.remove(&name);
+                self.end_all_under(cx, &name, None)
+            }
+            Effect::UserRenamed { from, to } => {
+                self.follow_rename(&from, &to);
+                self.end_all_under(cx, &from, Some(&to))
+            }
             Effect::MessageArrived(message) => self.route(message),
             Effect::PrivateMessageSent {
                 message,
@@ -145,45 +222,6 @@ impl Collection for Sessions {
         }
     }
 
-    /// Sessions come and go. What they do meanwhile is too much for the feed.
-    fn track(&mut self) {
-        self.by_user.track();
-    }
-
-    fn touched(&mut self, _: &Context) -> Vec<Touch> {
-        let before = self.by_user.tracked();
-        let none = OrdMap::new();
-        let name = |_: &Resource, session: &Arc<Session>| session.jid.to_string();
-        let serial = |session: &Arc<Session>| Some(session.serial);
-        let users = self.by_user.since(&before);
-        let of_user = |(_, old, new): (&Localpart, Option<_>, Option<_>)| {
-            let changed = differing(old.unwrap_or(&none), new.unwrap_or(&none));
-            touches(Kind::Sessions, changed, name, serial)
-        };
-        users.flat_map(of_user).collect()
-    }
-
-    fn records(&self) -> Records<'_> {
-        let sessions = self.by_user.values().flat_map(OrdMap::values);
-        let sessions = sessions.cloned().map(Record::Session);
-        let over = self.over.iter().copied().map(Record::Over);
-        let ended = self.ended.iter();
-        let ended = ended.map(|(serial, last)| Record::Ended(*serial, *last));
-        let records = sessions.chain(over).chain(ended);
-        Box::new(records.map(|record| encoding::record(&record)))
-    }
-
-    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
-        match encoding::decode(record)? {
-            Record::Session(session) => self.put(session),
-            Record::Over(incarnation) => drop(self.over.insert(incarnation)),
-            Record::Ended(serial, last) => self.ended.push_back((serial, last)),
-        }
-        Ok(())
-    }
-}
-
-impl Sessions {
     fn broadcast(&self, subject: Option<Arc<str>>, text: Arc<str>) -> Output {
         Output {
             reply: Some(Reply::Count(self.len() as u64)),

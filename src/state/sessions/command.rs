@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Move, NewSession, Presence};
+use super::{Move, NewSession, Presence, Seen};
 use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::jid::{Jid, Localpart, Resource};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a session. The answer is its serial ([`Reply::Number`]).
+    /// Opens a session. The answer is its serial ([`crate::state::Reply::Number`]).
     Open(NewSession),
     /// The client has sent presence.
     Presence {
@@ -66,6 +66,9 @@ pub enum Command {
     /// The node of a session does not answer. The session ends as if the node was gone.
     #[serde(serialize_with = "Since::<2>::variant")]
     Lost(Named),
+    /// Another server has seen its users last at these times.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    TakeOver(Vec<Seen>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

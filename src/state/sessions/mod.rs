@@ -15,6 +15,7 @@ mod lookup;
 mod moving;
 mod open;
 mod recipients;
+mod seen;
 mod session;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ use uuid::Uuid;
 
 use super::Refusal;
 use super::changes::TrackedMap;
+use crate::base::clock::Timestamp;
 use crate::base::jid::{Jid, Localpart, Resource};
 
 pub use command::{Activity, Announcement, Command, Named, Received};
@@ -34,6 +36,7 @@ pub use ending::Departure;
 pub use moving::Move;
 pub use open::NewSession;
 pub use recipients::{copied, recipients};
+pub use seen::Seen;
 pub use session::{EndReason, Presence, Session, Show};
 
 /// The sessions of one incarnation of a node.
@@ -54,6 +57,8 @@ pub struct Sessions {
     /// Serials of sessions that have ended, and the number of the last message of each. The oldest
     /// is first.
     ended: Vector<(u64, u64)>,
+    /// When each user was here last. Those who never were are missing.
+    seen: OrdMap<Localpart, Timestamp>,
 }
 
 impl Sessions {

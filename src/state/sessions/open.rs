@@ -127,12 +127,15 @@ impl Sessions {
             deliveries: Deliveries::default(),
         });
         self.put(Arc::clone(&session));
-        let seen = new.device.map(|login| Effect::DeviceLoggedIn {
+        if !new.anonymous {
+            self.note_begin(cx, &name);
+        }
+        let known = new.device.map(|login| Effect::DeviceLoggedIn {
             user: name,
             login,
             session: cx.index,
         });
-        output.effects.extend(seen);
+        output.effects.extend(known);
         output.events.push(Event::SessionOpened(session));
         output.reply = Some(Reply::Number(cx.index));
         Ok(output)

@@ -446,3 +446,28 @@ fn a_list_can_go_on_after_any_session() {
     let gone = sessions.after(Some(&jid("ann/paz")));
     assert_eq!(shown(gone), ["ann/phone", "bob/pad"]);
 }
+
+#[test]
+fn a_user_was_here_last_when_his_last_client_left() {
+    let mut world = world();
+    let seen = |world: &World, user| world.state.sessions.last_seen(user).map(|at| at.0);
+    let take_over = |at| {
+        let (user, at) = (name("ann"), Timestamp(at));
+        Command::TakeOver(vec![Seen { user, at }])
+    };
+    assert_eq!(seen(&world, "ann"), None);
+    world.apply(take_over(5));
+    assert_eq!(seen(&world, "ann"), Some(5), "at another server");
+    open(&mut world, "ann/phone");
+    world.apply(kick("ann", None));
+    let left = i64::try_from(world.state.index).unwrap() * 1000;
+    world.apply(take_over(6));
+    assert_eq!(seen(&world, "ann"), Some(left));
+    world.rename("ann", "anna");
+    assert_eq!(
+        (seen(&world, "ann"), seen(&world, "anna")),
+        (None, Some(left))
+    );
+    world.apply(users::Command::Delete(name("anna")));
+    assert_eq!(seen(&world, "anna"), None);
+}

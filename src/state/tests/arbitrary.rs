@@ -128,7 +128,12 @@ pub fn effect() -> impl Strategy<Value = Effect> {
             Effect::VcardRenewed { user, vcard }
         }),
         names().prop_map(Effect::PasswordChanged),
+        names().prop_map(Effect::UserUnlocked),
         names().prop_map(Effect::Dismissed),
+        (names(), rights()).prop_map(|(user, rights)| Effect::Entrusted {
+            user,
+            rights: Arc::new(rights),
+        }),
         Just(Effect::AdminsChanged {
             before: Vec::new(),
             after: vec![BareJid::parse("ann@example.org").unwrap()],
@@ -190,10 +195,13 @@ pub fn effect() -> impl Strategy<Value = Effect> {
             to: vec![to],
             messages: vec![id]
         }),
-        (names(), pubsub::arbitrary::revision()).prop_map(|(owner, revision)| {
-            let (host, revision) = (pubsub::Host::Account(owner), revision.into());
-            Effect::ItemsRevised { host, revision }
-        }),
+        (names(), pubsub::arbitrary::revision(), any::<bool>()).prop_map(
+            |(owner, revision, overrules)| Effect::ItemsRevised {
+                host: pubsub::Host::Account(owner),
+                revision: revision.into(),
+                overrules,
+            }
+        ),
         (names(), prop::option::of(Just("1f"))).prop_map(|(user, avatar)| {
             let avatar = avatar.map(Into::into);
             Effect::AvatarChanged { user, avatar }
@@ -331,13 +339,15 @@ fn user() -> impl Strategy<Value = users::Command> {
 
 fn person() -> impl Strategy<Value = users::Person> {
     let vcard = prop::option::of(pubsub::arbitrary::split().prop_map(Arc::new));
-    (names(), text(), "[12]?", any::<bool>(), vcard).prop_map(
-        |(username, name, password, disabled, vcard)| users::Person {
+    let photo = prop::option::of(Just("two").prop_map(Into::into));
+    (names(), text(), "[12]?", any::<bool>(), vcard, photo).prop_map(
+        |(username, name, password, disabled, vcard, photo)| users::Person {
             entry: users::Entry {
                 dn: format!("uid={username}").into(),
                 password: password.into(),
                 disabled,
                 has_vcard: vcard.is_some(),
+                photo: photo.filter(|_| vcard.is_some()),
                 ..users::Entry::default()
             },
             username,

@@ -40,6 +40,7 @@ fn create(name: &str, rights: Rights) -> Keys {
         name: name.into(),
         rights,
         secret: Digest::of(name),
+        by: None,
     }
 }
 
@@ -178,11 +179,13 @@ fn gives_no_more_than_it_has(caller: &Authority) {
     let update = |name: &str, rights| Keys::Update {
         name: name.into(),
         rights,
+        by: None,
     };
     let rotate = |name: &str| Keys::Rotate {
         name: name.into(),
         secret: Digest::of("new"),
         until: Timestamp(0),
+        by: None,
     };
     let more = || rights(&[Area::Users, Area::Rooms]);
     for way in [
@@ -289,6 +292,74 @@ fn an_assistant_has_no_power_once_he_is_none() {
         let refused = apply(&mut world, kim(), arbitrary::create("dee"));
         assert_eq!(refused, Err(Refusal::NoAssistant), "{end:?}");
     }
+}
+
+#[test]
+fn a_key_loses_what_the_assistant_loses_who_has_made_it() {
+    let [lock, unlock]: [Command; 2] =
+        [Lockouts::Lock, Lockouts::Unlock].map(|to| to(name("kim")).into());
+    let lacks = Refusal::LacksScope(Scope {
+        area: Area::Users,
+        writes: true,
+    });
+    let ends: [(Vec<Command>, _); 7] = [
+        (
+            vec![entrust("kim", Some(rights(&[Area::Keys]))).into()],
+            Some(lacks),
+        ),
+        (vec![entrust("kim", None).into()], Some(Refusal::KeyRevoked)),
+        (
+            vec![Users::Delete(name("kim")).into()],
+            Some(Refusal::KeyRevoked),
+        ),
+        (vec![lock.clone()], Some(Refusal::KeyRevoked)),
+        (vec![lock, unlock], None),
+        (vec![appoint("kim")], None),
+        (
+            vec![rename("kim", "kit"), entrust("kit", None).into()],
+            Some(Refusal::KeyRevoked),
+        ),
+    ];
+    for (ends, refusal) in ends {
+        let mut world = world();
+        let own = Keys::Create {
+            name: "own".into(),
+            rights: rights(&[Area::Users, Area::Keys]),
+            secret: Digest::of("own"),
+            by: Some(name("kim")),
+        };
+        world.apply(own).outcome.unwrap();
+        for end in &ends {
+            world.apply(end.clone()).outcome.unwrap();
+        }
+        let key = || Authority::Key("own".into());
+        let outcome = apply(&mut world, key(), arbitrary::create("cyd"));
+        assert_eq!(outcome.err(), refusal, "{ends:?}");
+        // An administrator can take the key over.
+        let update = Keys::Update {
+            name: "own".into(),
+            rights: rights(&[Area::Users]),
+            by: None,
+        };
+        world.apply(update).outcome.unwrap();
+        let done = apply(&mut world, key(), arbitrary::create("dee"));
+        assert_eq!(done, Ok(Reply::Done), "{ends:?}");
+    }
+}
+
+#[test]
+fn a_key_of_administrators_stays_whoever_has_changed_it() {
+    let mut world = world();
+    let update = Keys::Update {
+        name: "few".into(),
+        rights: rights(&[Area::Users]),
+        by: Some(name("kim")),
+    };
+    world.apply(update).outcome.unwrap();
+    world.apply(entrust("kim", None)).outcome.unwrap();
+    let few = Authority::Key("few".into());
+    let done = apply(&mut world, few, arbitrary::create("cyd"));
+    assert_eq!(done, Ok(Reply::Done));
 }
 
 #[test]

@@ -37,12 +37,15 @@ impl Users {
             return Err(Refusal::IsAdministrator(username.to_string()));
         }
         user.rights = rights.map(Arc::new);
-        let dismissed = user.rights.is_none();
+        let rights = user.rights.clone();
         self.by_name.insert(username.clone(), Arc::new(user));
-        Ok(match dismissed {
-            true => Output::with_effect(Effect::Dismissed(username)),
-            false => Output::default(),
-        })
+        Ok(Output::with_effect(match rights {
+            None => Effect::Dismissed(username),
+            Some(rights) => Effect::Entrusted {
+                user: username,
+                rights,
+            },
+        }))
     }
 
     /// Who becomes an administrator is no assistant any more.

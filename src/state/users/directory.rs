@@ -30,6 +30,8 @@ pub struct Entry {
     pub gone: Option<Timestamp>,
     /// When a password was last right there. The account has its keys since.
     pub verified: Option<Timestamp>,
+    /// The SHA-1 of the picture that comes from there. Without one people publish their own.
+    pub photo: Option<Arc<str>>,
 }
 
 impl Entry {

@@ -62,7 +62,7 @@ impl Default for Handovers {
 
 impl Handovers {
     /// Gets all parts of a session together, as soon as they are here.
-    pub fn expect(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
+    pub fn whole(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
         let (done, whole) = oneshot::channel();
         self.lock().coming.insert(stream, (Vec::new(), done));
         whole
@@ -120,10 +120,10 @@ mod tests {
     fn a_session_arrives_whole_or_not_at_all() {
         let handovers = Handovers::default();
         let whole: Vec<u8> = (0..=PART * 2).map(|at| (at % 251) as u8).collect();
-        let mut arrives = handovers.expect(1);
+        let mut arrives = handovers.whole(1);
         Part::all(1, &whole).for_each(|part| handovers.add(part));
         assert_eq!(arrives.try_recv().unwrap(), whole);
-        let mut has_gap = handovers.expect(2);
+        let mut has_gap = handovers.whole(2);
         Part::all(2, &whole)
             .filter(|part| part.at != PART)
             .for_each(|part| handovers.add(part));

@@ -61,7 +61,7 @@ impl Server {
     async fn take(self: Arc<Self>, session: Arc<sessions::Session>) -> Option<Arc<Client>> {
         let (stream, jid) = (session.stream, session.jid.clone());
         let listed = self.clients.add_moving(&session)?;
-        let whole = self.handovers.expect(stream);
+        let whole = self.handovers.whole(stream);
         let moved = self.service.move_session(&session).await;
         let arrived = match &moved {
             Ok(()) => tokio::select! {

@@ -48,6 +48,20 @@ impl Request<'_> {
         self.own().metadata().await
     }
 
+    /// What is archived (XEP-0441): everything, and nobody can change that.
+    pub fn archive_preferences(&self) -> Answer {
+        self.only_own_archive()?;
+        let excluded = self.payload.child("never", ns::ARCHIVE);
+        let excludes_somebody = excluded.is_some_and(|never| never.children().next().is_some());
+        let wants_all = self.payload.attr("default") == Some("always") && !excludes_somebody;
+        if self.is_set && !wants_all {
+            return Err(StanzaCondition::NotAllowed.into());
+        }
+        let lists = ["always", "never"].map(|name| Element::new(name, ns::ARCHIVE));
+        let preferences = Element::new("prefs", ns::ARCHIVE).with_attr("default", "always");
+        Ok(Some(preferences.with_children(lists)))
+    }
+
     fn only_own_archive(&self) -> Result<(), StanzaError> {
         match self.to {
             To::Account => Ok(()),

@@ -7,6 +7,7 @@ pub mod archive;
 mod blocking;
 mod commands;
 pub mod disco;
+mod last_activity;
 mod private;
 pub mod register;
 mod relays;
@@ -27,6 +28,7 @@ use super::{ns, pubsub};
 use crate::actions::ServiceError;
 use crate::actions::pubsub::access::{has_accounts, service as pubsub_service};
 use crate::actions::search::people_service;
+use crate::actions::visibility::may_know;
 use crate::base::jid::{BareJid, Jid};
 use crate::state::Refusal;
 use crate::state::pubsub::Host;
@@ -84,15 +86,15 @@ const OF_SEARCH: [(&str, &str); 4] = [
 
 /// Answers an IQ stanza, or hands it on to another client. Results and errors have no answer; the
 /// server itself asks only what a client can do.
-pub async fn answer(session: &Session, stanza: &Element) -> Option<Element> {
-    if let Some(to) = other_client(session, stanza) {
-        return forward(session, stanza, &to);
+pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Option<Element> {
+    if let Some(to) = to.as_ref().filter(|to| is_client(session, to)) {
+        return forward(session, stanza, to);
     }
     if matches!(stanza.attr("type"), Some("result" | "error")) {
         session.learn(stanza);
         return None;
     }
-    let answer = respond(session, stanza).await;
+    let answer = respond(session, stanza, to).await;
     if stanza.attr("type") == Some("set") {
         session.server.all_told().await;
     }
@@ -117,12 +119,9 @@ pub fn give(session: &Session, stanza: &Element, payload: Option<Element>) -> Op
     None
 }
 
-/// The full JID of a client that the stanza is for.
-fn other_client(session: &Session, stanza: &Element) -> Option<Jid> {
-    let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok())?;
-    let is_client =
-        to.resource.is_some() && to.bare.local_user(session.service().domain()).is_some();
-    is_client.then_some(to)
+/// Whether this is the full JID of a client of this server.
+fn is_client(session: &Session, to: &Jid) -> bool {
+    to.resource.is_some() && to.bare.local_user(session.service().domain()).is_some()
 }
 
 fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
@@ -130,6 +129,11 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     let forwarded = stanza.clone().with_attr("from", from);
     let state = session.service().local();
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
+    // Who may not see somebody's presence may not ask how long he has been idle (XEP-0012 §4).
+    let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
+    if is_about_activity && !may_know(&state, &session.jid.bare, &to.bare) {
+        return StanzaError::new(StanzaCondition::Forbidden).answer(stanza);
+    }
     if is_request && let Err(error) = check_recipient(session, to) {
         return error.answer(stanza);
     }
@@ -140,7 +144,7 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     StanzaError::new(StanzaCondition::ServiceUnavailable).answer(stanza)
 }
 
-async fn respond(session: &Session, stanza: &Element) -> Answer {
+async fn respond(session: &Session, stanza: &Element, to: Option<Jid>) -> Answer {
     let is_set = match stanza.attr("type") {
         Some("set") => true,
         Some("get") => false,
@@ -155,21 +159,16 @@ async fn respond(session: &Session, stanza: &Element) -> Answer {
         session,
         is_set,
         payload,
-        to: addressee(session, stanza)?,
+        to: addressee(session, stanza, to)?,
     };
-    let is_about_nodes = payload.namespace() == ns::DISCO_ITEMS && request.to == To::Account;
-    if matches!(request.to, To::Other(_) | To::PubSub) || is_about_nodes {
-        // The handlers read the state of this node. It must have what others have changed elsewhere.
-        session.service().read().await?;
-    }
     request.dispatch().await
 }
 
-fn addressee(session: &Session, stanza: &Element) -> Result<To, StanzaError> {
-    let Some(to) = stanza.attr("to") else {
+fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To, StanzaError> {
+    if stanza.attr("to").is_none() {
         return Ok(To::Account);
-    };
-    let to = Jid::parse(to).map_err(|_| StanzaCondition::JidMalformed)?;
+    }
+    let to = to.ok_or(StanzaCondition::JidMalformed)?;
     if to.domain() != session.service().domain().as_str() {
         let service = service_at(session, &to);
         return service.ok_or_else(|| StanzaCondition::RemoteServerNotFound.into());
@@ -211,6 +210,7 @@ impl Request<'_> {
             ("ping", ns::PING) => self.ping(),
             ("query", ns::VERSION) => self.version(),
             ("time", ns::TIME) => self.time(),
+            ("query", ns::LAST_ACTIVITY) => self.last_activity(),
             ("query", ns::DISCO_INFO) => self.disco_info(),
             ("query", ns::DISCO_ITEMS) => self.disco_items(),
             ("session", ns::SESSION) if self.is_set => Ok(None),
@@ -218,8 +218,7 @@ impl Request<'_> {
             ("query", ns::PRIVATE) => self.private().await,
             ("query", ns::ARCHIVE) => self.archive().await,
             ("metadata", ns::ARCHIVE) => self.archive_metadata().await,
-            // Preferences (XEP-0441).
-            ("prefs", ns::ARCHIVE) => Err(StanzaCondition::FeatureNotImplemented.into()),
+            ("prefs", ns::ARCHIVE) => self.archive_preferences(),
             ("query", ns::ROSTER) => self.roster().await,
             ("blocklist", ns::BLOCKING) => self.blocklist(),
             ("block", ns::BLOCKING) => self.block().await,

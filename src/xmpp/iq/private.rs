@@ -53,12 +53,11 @@ impl Request<'_> {
     /// What was kept under the name of the element, or the element itself, which is empty.
     async fn kept(&self, element: &Element) -> Answer {
         let query = Element::new("query", ns::PRIVATE);
+        let state = self.session.service().local();
         if self.is_list(element) {
-            let state = self.session.service().read().await?;
             let list = self.session.bookmark_list(&state).await?;
             return Ok(Some(query.with_child(list)));
         }
-        let state = self.session.service().local();
         let stored = state.private.get(&self.session.user, &key(element));
         let kept = match stored {
             Some(text) => Element::parse(text.as_bytes(), &Limits::AFTER_LOGIN)

@@ -16,7 +16,7 @@ impl Request<'_> {
         Ok(Some(answer.with_children(services)))
     }
 
-    /// A login for one of them.
+    /// A login for one of them. One that needs none is answered without.
     pub fn relay_login(&self) -> Answer {
         let asked = self.payload.child("service", ns::RELAYS);
         let asked = asked.ok_or(StanzaCondition::BadRequest)?;
@@ -26,7 +26,7 @@ impl Request<'_> {
         let port = asked.attr("port");
         let services = self.services(|relay| {
             let is_port = port.is_none_or(|port| relay.port.to_string() == port);
-            relay.needs_login && relay.host == host && relay.kind == kind && is_port
+            relay.host == host && relay.kind == kind && is_port
         })?;
         if services.is_empty() {
             return Err(StanzaCondition::ItemNotFound.into());

@@ -1,7 +1,8 @@
 //! Searches for people (XEP-0055). COMPAT(openfire): the form is that of its search plugin.
 
 use super::{Answer, Request, To};
-use crate::actions::search::{Condition, Field, PeopleSearch, Words, fields};
+use crate::actions::people::Words;
+use crate::actions::search::{Condition, Field, PeopleSearch, fields};
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::State;
 use crate::state::users::User;

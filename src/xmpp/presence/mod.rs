@@ -10,6 +10,7 @@ mod subscriptions;
 
 use std::sync::Arc;
 
+use crate::actions::greetings::{self, Greeting};
 use crate::actions::visibility::{is_blocked, is_granted, may_see};
 use crate::base::jid::Jid;
 use crate::state::rosters::SubscriptionStanza;
@@ -56,6 +57,12 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     if is_initial {
         let greeting = contacts::greeting(service, jid);
         session.client.outbox.push_all(Box::new(greeting));
+        let state = service.local();
+        if let Some(text) = Greeting::OfTheDay.text(&state) {
+            let title = greetings::title(&state);
+            let message = session.server.announcement(title.as_deref(), &text);
+            session.client.outbox.push(message);
+        }
     }
     Ok(())
 }

@@ -104,15 +104,10 @@ pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bo
     {
         session.service().settle(name).await?;
     }
-    // A publication is checked when it is in the log.
-    let state = match wanted.name() {
-        "publish" => session.service().local(),
-        _ => session.service().read().await?,
-    };
     let request = NodeRequest {
         session,
         host,
-        state,
+        state: session.service().local(),
         payload,
         wanted,
     };

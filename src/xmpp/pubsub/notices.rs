@@ -120,7 +120,7 @@ impl Server {
             }
             let outgoing = Outgoing::to_client(told.write(&from, payload).into());
             for (client, _) in clients {
-                client.outbox.push(outgoing.clone());
+                client.outbox.push_event(outgoing.clone());
             }
         }
     }

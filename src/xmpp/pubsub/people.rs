@@ -75,7 +75,7 @@ pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<
     let jid = Jid::parse(&field(SUBSCRIBER)?).map_err(|_| StanzaCondition::JidMalformed)?;
     let subscription = is_true(&field(ALLOW)?)?.then_some(Subscription::Subscribed);
     let service = session.service();
-    let state = service.read().await?;
+    let state = service.local();
     let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
     // Another owner may have decided already, and perhaps otherwise.
     if node.subscription(&jid) != Some(Subscription::Pending) {

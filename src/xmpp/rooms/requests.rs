@@ -48,8 +48,7 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
         .next()
         .ok_or(StanzaCondition::BadRequest)?;
     let is_set = stanza.attr("type") == Some("set");
-    // What was closed to the client at another node is closed to it here.
-    let state = session.service().read().await?;
+    let state = session.service().local();
     match (payload.name(), payload.namespace(), is_set) {
         ("ping", ns::PING, false) => Ok(None),
         ("query", ns::DISCO_INFO, false) => match payload.attr("node") {

@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 
 use super::requests::is_open;
-use crate::actions::search::{RoomSearch, Words};
+use crate::actions::people::Words;
+use crate::actions::search::RoomSearch;
 use crate::base::jid::Jid;
 use crate::state::State;
 use crate::state::rooms::Room;

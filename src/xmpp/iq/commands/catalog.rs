@@ -1,5 +1,6 @@
 //! All commands with their names and forms (XEP-0133 §4).
 
+use crate::actions::greetings::Greeting;
 use crate::xmpp::forms::Field;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,11 +12,17 @@ pub enum Action {
     EndSessions,
     ChangePassword,
     Roster,
+    LastLogin,
     Statistics,
     List(People),
     Count(People),
     Announce,
     EditAdmins,
+    /// Sets a greeting.
+    Greet(Greeting),
+    /// Sets the message of the day, and sends it to everybody who is online.
+    GreetNow,
+    DeleteGreeting(Greeting),
 }
 
 /// A kind of users that can be listed and counted.
@@ -70,6 +77,7 @@ const fn optional(name: &'static str, kind: &'static str, label: &'static str) -
 const ACCOUNT: Field = field("accountjid", "jid-single", "Address of the user");
 const PASSWORD: Field = field("password", "text-private", "Password");
 const ACCOUNTS: &[Field] = &[field("accountjids", "jid-multi", "Addresses of the users")];
+const MESSAGE_OF_DAY: &[Field] = &[field("motd", "text-multi", "Message of the day")];
 const LISTED: &[Field] = &[optional("max_items", "text-single", "How many at most")];
 
 pub const ALL: &[Command] = &[
@@ -115,6 +123,12 @@ pub const ALL: &[Command] = &[
         Action::Roster,
         "get-user-roster",
         "Show the contacts of a user",
+        ACCOUNTS
+    ),
+    command!(
+        Action::LastLogin,
+        "get-user-lastlogin",
+        "Show when a user was last online",
         ACCOUNTS
     ),
     command!(
@@ -191,6 +205,36 @@ pub const ALL: &[Command] = &[
             optional("subject", "text-single", "Subject"),
             field("announcement", "text-multi", "Announcement"),
         ]
+    ),
+    command!(
+        Action::GreetNow,
+        "set-motd",
+        "Set the message of the day",
+        MESSAGE_OF_DAY
+    ),
+    command!(
+        Action::Greet(Greeting::OfTheDay),
+        "edit-motd",
+        "Edit the message of the day",
+        MESSAGE_OF_DAY
+    ),
+    command!(
+        Action::DeleteGreeting(Greeting::OfTheDay),
+        "delete-motd",
+        "Delete the message of the day",
+        &[]
+    ),
+    command!(
+        Action::Greet(Greeting::Welcome),
+        "set-welcome",
+        "Set the welcome message",
+        &[field("welcome", "text-multi", "Message to new users")]
+    ),
+    command!(
+        Action::DeleteGreeting(Greeting::Welcome),
+        "delete-welcome",
+        "Delete the welcome message",
+        &[]
     ),
     command!(
         Action::EditAdmins,

@@ -1,6 +1,7 @@
 //! Commands that change something.
 
 use super::{Answer, Request, missing};
+use crate::actions::greetings::{self, Greeting};
 use crate::actions::users::Account;
 use crate::base::jid::Jid;
 use crate::base::secrets::Secret;
@@ -90,6 +91,43 @@ impl Request<'_> {
         let (service, caller) = (self.session.service(), self.session.caller());
         let subject = given.first("subject");
         service.announce(&caller, subject, &text).await?;
+        Ok(None)
+    }
+
+    /// A greeting as it is now.
+    pub(super) fn greeting(&self, greeting: Greeting) -> Vec<String> {
+        let text = greeting.text(&self.session.service().local());
+        let text = text.unwrap_or_default();
+        text.lines().map(str::to_owned).collect()
+    }
+
+    pub(super) async fn greet(&self, greeting: Greeting, given: Submitted<'_>) -> Answer {
+        let lines = match greeting {
+            Greeting::OfTheDay => given.all("motd"),
+            Greeting::Welcome => given.all("welcome"),
+        };
+        if lines.is_empty() {
+            return Err(missing("the words of the message"));
+        }
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let text = lines.join("\n");
+        service.set_greeting(&caller, greeting, text).await?;
+        Ok(None)
+    }
+
+    /// Who is online gets the message of the day at once, and the others when they log in.
+    pub(super) async fn greet_now(&self, given: Submitted<'_>) -> Answer {
+        self.greet(Greeting::OfTheDay, given).await?;
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let title = greetings::title(&service.local());
+        let text = given.all("motd").join("\n");
+        service.announce(&caller, title, &text).await?;
+        Ok(None)
+    }
+
+    pub(super) async fn delete_greeting(&self, greeting: Greeting) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        service.delete_greeting(&caller, greeting).await?;
         Ok(None)
     }
 

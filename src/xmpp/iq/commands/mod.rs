@@ -9,6 +9,7 @@ mod changes;
 mod reports;
 
 use super::{Answer, Request, To};
+use crate::actions::greetings::Greeting;
 use crate::base::ids;
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::xmpp::forms::{Submitted, form};
@@ -67,6 +68,8 @@ impl Request<'_> {
                 let status = self.status(command, "executing")?.with_child(actions);
                 let values = match command.action {
                     Action::EditAdmins => self.admins(),
+                    Action::Greet(greeting) => self.greeting(greeting),
+                    Action::GreetNow => self.greeting(Greeting::OfTheDay),
                     _ => Vec::new(),
                 };
                 let form = form(ADMIN, command.title, command.fields, values);
@@ -103,22 +106,23 @@ impl Request<'_> {
     }
 
     async fn carry_out(&self, action: Action, given: Option<Submitted<'_>>) -> Answer {
-        if let Action::Count(people) = action {
-            return Ok(Some(self.count(people)));
-        }
-        let given = given.ok_or(StanzaCondition::BadRequest)?;
+        let given = given.ok_or(StanzaCondition::BadRequest);
         match action {
-            Action::AddUser => self.add_user(given).await,
-            Action::DeleteUsers => self.delete_users(given).await,
-            Action::DisableUsers => self.disable_users(given).await,
-            Action::EnableUsers => self.enable_users(given).await,
-            Action::EndSessions => self.end_sessions(given).await,
-            Action::ChangePassword => self.change_password_of(given).await,
-            Action::Announce => self.announce(given).await,
-            Action::EditAdmins => self.edit_admins(given).await,
-            Action::Roster => self.roster_of(given),
-            Action::Statistics => self.statistics(given),
-            Action::List(people) => Ok(Some(self.list(people, given))),
+            Action::AddUser => self.add_user(given?).await,
+            Action::DeleteUsers => self.delete_users(given?).await,
+            Action::DisableUsers => self.disable_users(given?).await,
+            Action::EnableUsers => self.enable_users(given?).await,
+            Action::EndSessions => self.end_sessions(given?).await,
+            Action::ChangePassword => self.change_password_of(given?).await,
+            Action::Announce => self.announce(given?).await,
+            Action::EditAdmins => self.edit_admins(given?).await,
+            Action::Greet(greeting) => self.greet(greeting, given?).await,
+            Action::GreetNow => self.greet_now(given?).await,
+            Action::DeleteGreeting(greeting) => self.delete_greeting(greeting).await,
+            Action::Roster => self.roster_of(given?),
+            Action::LastLogin => self.last_login(given?),
+            Action::Statistics => self.statistics(given?),
+            Action::List(people) => Ok(Some(self.list(people, given?))),
             Action::Count(people) => Ok(Some(self.count(people))),
         }
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::catalog::People;
 use super::{ADMIN, Answer, Request, missing};
 use crate::actions::ServiceError;
+use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::state::sessions::{Session, Show};
 use crate::state::{Refusal, State};
@@ -97,6 +98,20 @@ impl Request<'_> {
         let shown = vec![address.to_string()];
         let report = report(ADMIN, [("accountjids", "jid-multi", shown)]);
         Ok(Some(report.with_child(rosters::list(&state, &address))))
+    }
+
+    /// When the newest session began, or the last one ended. Who was never here has no time.
+    pub(super) fn last_login(&self, given: Submitted<'_>) -> Answer {
+        let (user, state) = (self.first_user(given)?, self.session.service().local());
+        let open = state.sessions.of(&user).map(|session| session.opened).max();
+        let last = open.or_else(|| state.sessions.last_seen(&user));
+        let last = last.map(Timestamp::to_stamp);
+        let address = self.session.account(&user).to_string();
+        let fields = [
+            ("accountjids", "jid-multi", vec![address]),
+            ("lastlogin", "text-single", last.into_iter().collect()),
+        ];
+        Ok(Some(report(ADMIN, fields)))
     }
 
     pub(super) fn statistics(&self, given: Submitted<'_>) -> Answer {

@@ -1,0 +1,66 @@
+//! What a dump of another server has, and what became of it, for people to read.
+
+use maud::{Markup, html};
+
+use crate::actions::import::{Done, Tally};
+use crate::import::{Lines, Report, Section};
+
+use super::words::{count, number};
+
+/// What would come over. What must be decided comes first.
+pub fn report(report: &Report) -> Markup {
+    html! {
+        @if let Some(section) = report.to_decide() { (table(&section)) }
+        p { (report.server) ", " (report.domain) }
+        @for section in report.sections() { (table(&section)) }
+    }
+}
+
+fn table(section: &Section) -> Markup {
+    html! {
+        h2 { (section.title) }
+        @match &section.lines {
+            Lines::Counts(counts) => div.scroll { table {
+                thead { tr { th.n { "How many" } th.rest { "What" } } }
+                tbody { @for (count, what) in counts { tr { td.n { (number(*count)) } td { (what) } } } }
+            } },
+            Lines::Notes { shown, more } => {
+                div.scroll { table {
+                    thead { tr { th { "What" } th { "Why" } } }
+                    tbody { @for (what, why) in shown { tr { td { b { (what) } } td { (why) } } } }
+                } }
+                @if *more > 0 { p.quiet { "And " (count(*more, "more reason", "more reasons")) ", which " code { "hearth import --check --json" } " shows." } }
+            },
+        }
+    }
+}
+
+/// What has come over.
+pub fn outcome(done: &Done) -> Markup {
+    let kinds = &done.kinds;
+    let differing = kinds.iter().flat_map(|(kind, tally)| {
+        let names = tally.differing.iter();
+        names.map(move |name| (kind, name, "is different here, and stays so"))
+    });
+    let refused = kinds.iter().flat_map(|(kind, tally)| {
+        let reasons = tally.reasons.iter();
+        reasons.map(move |(name, why)| (kind, name, why.as_str()))
+    });
+    let odd: Vec<_> = refused.chain(differing).collect();
+    html! {
+        div.scroll { table {
+            thead { tr { th { "What" } @for (_, label) in Tally::default().counts() { th.n { (label) } } } }
+            tbody { @for (kind, tally) in kinds { tr {
+                td { b { (kind) } }
+                @for (count, _) in tally.counts() { td.n { (number(count)) } }
+            } } }
+        } }
+        @if !odd.is_empty() {
+            h2 { "Look at these" }
+            div.scroll { table {
+                thead { tr { th { "What" } th { "Name" } th { "Why" } } }
+                tbody { @for (kind, name, why) in odd { tr { td { (kind) } td { b { (name) } } td { (why) } } } }
+            } }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! When somebody was here last, and since when the server is (XEP-0012).
+
+use super::{Answer, Request, To};
+use crate::actions::visibility::may_know;
+use crate::base::clock::Timestamp;
+use crate::base::jid::BareJid;
+use crate::state::State;
+use crate::xmpp::ns;
+use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
+
+impl Request<'_> {
+    pub fn last_activity(&self) -> Answer {
+        self.only_get()?;
+        let state = self.session.service().local();
+        let now = Timestamp::now();
+        let since = match &self.to {
+            To::Server => state.nodes.senior().map_or(now, |node| node.joined),
+            To::Other(other) => self.last_seen(&state, other)?.unwrap_or(now),
+            _ => now,
+        };
+        let seconds = now.seconds().saturating_sub(since.seconds()).max(0);
+        let query = Element::new("query", ns::LAST_ACTIVITY);
+        Ok(Some(query.with_attr("seconds", seconds.to_string())))
+    }
+
+    /// When a contact was here last, or nothing if he is now. Only those learn it who may see that.
+    fn last_seen(&self, state: &State, other: &BareJid) -> Result<Option<Timestamp>, StanzaError> {
+        let own = &self.session.jid.bare;
+        let name = other.local_user(self.session.service().domain());
+        let name = name.filter(|_| may_know(state, own, other));
+        let name = name.ok_or(StanzaCondition::Forbidden)?;
+        if state.sessions.of(&name).next().is_some() {
+            return Ok(None);
+        }
+        let seen = state.sessions.last_seen(&name);
+        seen.map(Some)
+            .ok_or_else(|| StanzaCondition::ItemNotFound.into())
+    }
+}
