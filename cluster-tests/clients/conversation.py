@@ -10,7 +10,7 @@ import itertools
 import random
 import ssl
 import time
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from xml.etree import ElementTree
 
 from conftest import DOMAIN
@@ -79,6 +79,10 @@ class Talker:
         self.room, self.pause = room, pause
         self.name, self.nodes, self.node = name, nodes, node
         self.jid = f"{name}@{DOMAIN}"
+        # The first stanzas of each session.
+        self.presences = ["<presence/>"]
+        if room:
+            self.presences.append(f"<presence to='{room}/{name}'><x xmlns='http://jabber.org/protocol/muc'><history maxstanzas='0'/></x></presence>")
         # What was sent: the number of the stanza in its stream, to whom, and the text.
         self.unacked: deque[tuple[int, str, str]] = deque()
         self.texts = itertools.count()
@@ -118,23 +122,19 @@ class Talker:
                 if answer.get("h") is not None:
                     self.acknowledge(int(answer.get("h")))
                 if answer.tag.endswith("resumed"):
-                    self.repeat(stream)
+                    self.repeat(stream, int(answer.get("h")))
                     return stream
             stream.send(f"<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>{self.name}</resource></bind></iq>")
             assert (await stream.until("iq")).get("type") == "result"
             stream.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>")
-            self.previd, self.received, self.sent = (await stream.until("enabled")).get("id"), 0, 0
-            stream.send("<presence/>")
-            self.sent = 1
-            if self.room:
-                stream.send(f"<presence to='{self.room}/{self.name}'><x xmlns='http://jabber.org/protocol/muc'><history maxstanzas='0'/></x></presence>")
-                self.sent = 2
+            self.previd, self.received, self.sent = (await stream.until("enabled")).get("id"), 0, len(self.presences)
             self.unacked = deque((self.sent + at, to, text) for at, (_, to, text) in enumerate(self.unacked, 1))
             self.sent += len(self.unacked)
-            self.repeat(stream)
+            self.repeat(stream, 0)
             return stream
 
-    def repeat(self, stream):
+    def repeat(self, stream, handled):
+        stream.send("".join(self.presences[handled:]))
         for _, to, text in self.unacked:
             self.put(stream, to, text)
 
@@ -250,8 +250,8 @@ async def check_room(talkers):
     for node in running(talkers):
         history = node.api("GET", f"/chatrooms/{talkers[0].room.split('@')[0]}/chathistory").json()["message"]
         assert [one["body"] for one in history] == [text for text, _ in archive[-25:]]
-    sent = [text for talker in talkers for _, text in talker.acked]
-    assert sorted(text for text, _ in archive) == sorted(sent)
+    sent, stored = Counter(text for talker in talkers for _, text in talker.acked), Counter(text for text, _ in archive)
+    assert stored == sent, f"lost: {list(sent - stored)}, too many: {list(stored - sent)}"
     place = {archived: at for at, (_, archived) in enumerate(archive)}
     for talker in talkers:
         heard = [(text, archived) for _, text, archived in dict.fromkeys(talker.got)]

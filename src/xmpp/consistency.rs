@@ -3,7 +3,6 @@
 //! Handlers read the state of this node, which may be a moment behind. So a stanza waits before any
 //! of them sees it, unless this file says why it need not.
 
-use super::channel::{Channel, Stop};
 use super::messages::{is_chat_state, is_logged};
 use super::session::Session;
 use super::stream::Element;
@@ -13,23 +12,18 @@ use crate::base::jid::Jid;
 
 impl Session {
     /// Brings the state of this node up to date, if the stanza needs that. Stanzas that came together
-    /// share one question to the leader. The inner error is for the client.
+    /// share one question to the leader.
     pub async fn read_barrier(
         &self,
-        channel: &mut Channel,
+        is_caught_up: &mut bool,
         stanza: &Element,
         to: Option<&Jid>,
-    ) -> Result<Result<(), ServiceError>, Stop> {
-        if channel.is_caught_up || self.fits_any_state(stanza, to) {
-            return Ok(Ok(()));
+    ) -> Result<(), ServiceError> {
+        if !*is_caught_up && !self.fits_any_state(stanza, to) {
+            self.service().read().await?;
+            *is_caught_up = true;
         }
-        let read = tokio::select! {
-            biased;
-            read = self.service().read() => read,
-            stop = self.client.outbox.ended() => return Err(stop),
-        };
-        channel.is_caught_up = read.is_ok();
-        Ok(read.map(drop))
+        Ok(())
     }
 
     fn fits_any_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {

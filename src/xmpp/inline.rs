@@ -48,7 +48,7 @@ impl Negotiation<'_> {
         success = success.with_children(token.map(|token| token_element(&token)));
         let device = request.device.take();
         if let Some(resume) = &request.resume {
-            match self.find_session(&user, resume).await {
+            match self.find_session(&user, resume).await? {
                 Ok((client, received)) => {
                     let (jid, serial) = client.session.get().cloned().unzip();
                     if let Err(error) = self.note(&user, device, serial).await {

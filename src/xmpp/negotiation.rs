@@ -97,7 +97,7 @@ impl Negotiation<'_> {
             loop {
                 let request = self.element().await?;
                 let start = if request.is("resume", ns::SM) {
-                    let found = self.find_session(&user, &request).await;
+                    let found = self.find_session(&user, &request).await?;
                     found.map(|(client, received)| Start::Resumed(client, received))
                 } else if request.namespace() == ns::SM {
                     Err(failed("unexpected-request"))
@@ -158,8 +158,7 @@ impl Negotiation<'_> {
         // A node that has just started may be in contact already, and not know how long for.
         let service = &self.server.service;
         if !service.lease().is_valid() && service.read().await.is_err() {
-            let error = StreamError::new(StreamCondition::ResourceConstraint);
-            return Err(error.with_text("this node has lost contact with its cluster"));
+            return Err(cut_off());
         }
         Ok(())
     }
@@ -207,6 +206,12 @@ pub(super) fn features(service: &Service) -> impl Iterator<Item = Element> + use
     let all = [management, caps::of_server(service), versions, approval];
     all.into_iter()
         .chain(client_state::feature(&service.local()))
+}
+
+/// Sends a client to another node.
+pub(super) fn cut_off() -> StreamError {
+    let error = StreamError::new(StreamCondition::ResourceConstraint);
+    error.with_text("this node has lost contact with its cluster")
 }
 
 /// Ends a step that has not come to its end in time.

@@ -10,7 +10,7 @@ use super::channel::{Channel, Stop};
 use super::client_state::Held;
 use super::clients::Client;
 use super::connection::{Connection, Resumption};
-use super::negotiation::Negotiation;
+use super::negotiation::{Negotiation, cut_off};
 use super::ns;
 use super::progress::Progress;
 use super::session::Session;
@@ -153,38 +153,36 @@ impl Session {
 impl Negotiation<'_> {
     /// Finds the session that a client wants to resume, and how many stanzas the client has
     /// received. If it is at another node, it comes here. The client can bind a resource after a
-    /// refusal.
+    /// refusal. A node that cannot know ends the stream instead, so that the client asks another one.
     pub async fn find_session(
         &self,
         user: &Localpart,
         request: &Element,
-    ) -> Result<(Arc<Client>, u32), Element> {
+    ) -> Result<Result<(Arc<Client>, u32), Element>, StreamError> {
         let id = request.attr("previd").and_then(ResumptionId::parse);
         let received = request.attr("h").and_then(|count| count.parse().ok());
         let (Some(id), Some(received)) = (id, received) else {
-            return Err(failed("item-not-found"));
+            return Ok(Err(failed("item-not-found")));
         };
         let service = &self.server.service;
         // It may move while it is asked for.
         for _ in 0..ATTEMPTS {
-            let Ok(state) = service.read().await else {
-                return Err(failed("resource-constraint"));
-            };
+            let state = service.read().await.map_err(|_| cut_off())?;
             let mut sessions = state.sessions.of(user);
             let Some(session) = sessions.find(|session| session.serial == id.serial) else {
                 break;
             };
             let client = self.server.clients.get(session.stream);
             if let Some(client) = client.filter(|client| client.has(session)) {
-                return Ok((client, received));
+                return Ok(Ok((client, received)));
             }
             if let Some(client) = self.server.take_over(session).await {
-                return Ok((client, received));
+                return Ok(Ok((client, received)));
             }
         }
         self.end_lost(user, id.serial).await;
         let state = service.local();
-        Err(id.failed(state.sessions.last_message(user, id.serial)))
+        Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
     }
 
     /// Ends a session that cannot come here: its node is of an older release, or does not answer. Then

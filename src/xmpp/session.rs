@@ -215,28 +215,13 @@ impl Session {
             _ => {}
         }
         self.keep_order(channel, progress, &stanza).await?;
-        let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
-        let caught_up = self.read_barrier(channel, &stanza, to.as_ref()).await?;
         metrics::STANZAS_IN.add(1);
-        progress.received += 1;
-        let number = progress.received;
-        let mut answering = pin!(async {
-            match caught_up {
-                Ok(()) => self.answer(stanza, to, number).await,
-                Err(error) => Ok(Fate::Done(StanzaError::from(error).answer(&stanza))),
-            }
-        });
-        let (fate, end) = tokio::select! {
-            fate = &mut answering => (Some(fate?), None),
-            stop = self.client.outbox.ended() => {
-                let time = match stop {
-                    Stop::Error(_) => LAST_ANSWER,
-                    _ => ANSWER_TO_MOVE,
-                };
-                let last = timeout(time, answering).await;
-                (last.ok().and_then(Result::ok), Some(stop))
-            }
-        };
+        let number = progress.received + 1;
+        let (fate, end) = self.carry_out(channel, stanza, number).await?;
+        // Otherwise the client sends it again, wherever the session goes on.
+        if fate.is_some() {
+            progress.received = number;
+        }
         match fate {
             Some(Fate::Logged(message)) => progress.messages.push(message),
             Some(Fate::Done(Some(answer))) => {
@@ -262,6 +247,38 @@ impl Session {
             Some(Fate::Done(None)) | None => {}
         }
         end.map_or(Ok(()), Err)
+    }
+
+    /// Carries out a stanza, unless the session ends first. Gives what came of it, and that end.
+    ///
+    /// Without a majority the stanza waits, and all behind it. An error would not be true: a command
+    /// may still reach the log. The majority is soon back, or the session ends.
+    async fn carry_out(
+        &self,
+        channel: &mut Channel,
+        stanza: Element,
+        number: u64,
+    ) -> Result<(Option<Fate>, Option<Stop>), StreamError> {
+        let answering = pin!(async {
+            let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
+            let caught_up = self.read_barrier(&mut channel.is_caught_up, &stanza, to.as_ref());
+            match caught_up.await {
+                Ok(()) => self.answer(stanza, to, number).await,
+                Err(error) => Ok(Fate::Done(StanzaError::from(error).answer(&stanza))),
+            }
+        });
+        let mut answering = pin!(self.service().lease().while_valid(answering));
+        tokio::select! {
+            fate = &mut answering => Ok((Some(fate?), None)),
+            stop = self.client.outbox.ended() => {
+                let time = match stop {
+                    Stop::Error(_) => LAST_ANSWER,
+                    _ => ANSWER_TO_MOVE,
+                };
+                let last = timeout(time, answering).await;
+                Ok((last.ok().and_then(Result::ok), Some(stop)))
+            }
+        }
     }
 
     /// The client says whether somebody looks at it (XEP-0352 §4.2).

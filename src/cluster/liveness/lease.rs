@@ -1,6 +1,9 @@
 //! Whether this node may serve: only while it has been in contact with a majority lately.
 
+use std::future::poll_fn;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -109,6 +112,21 @@ impl MajorityLease {
         // The sender lives as long as `self`.
         let _ = self.end.subscribe().wait_for(|end| end.is_over()).await;
     }
+
+    /// Lets the work go on only while the lease is valid. So its reads and writes wait for the
+    /// majority, where they would fail. The caller has to bound that.
+    pub async fn while_valid<T>(&self, mut work: Pin<&mut impl Future<Output = T>>) -> T {
+        loop {
+            let step = poll_fn(|cx| match self.is_valid() {
+                true => work.as_mut().poll(cx).map(Some),
+                false => Poll::Ready(None),
+            });
+            match step.await {
+                Some(done) => return done,
+                None => self.acquired().await,
+            }
+        }
+    }
 }
 
 /// How long the last contact with a majority is good for.
@@ -192,6 +210,24 @@ mod tests {
         let late = MajorityLease::new(End::Expected(uptime()));
         late.set(None);
         late.lost().await;
+    }
+
+    #[test]
+    fn work_that_waits_for_the_lease_does_not_see_its_end() {
+        let lease = MajorityLease::unlimited();
+        let (finish, finished) = tokio::sync::oneshot::channel();
+        let work = std::pin::pin!(async {
+            let lost = std::pin::pin!(lease.lost());
+            let first = futures_util::future::select(lost, finished).await;
+            matches!(first, futures_util::future::Either::Right(_))
+        });
+        let mut waiting = std::pin::pin!(lease.while_valid(work));
+        assert_eq!(waiting.as_mut().now_or_never(), None);
+        lease.set(None);
+        assert_eq!(finish.send(()), Ok(()));
+        assert_eq!(waiting.as_mut().now_or_never(), None);
+        lease.set(Some(uptime() + Duration::from_secs(3600)));
+        assert_eq!(waiting.now_or_never(), Some(true));
     }
 
     #[tokio::test]
