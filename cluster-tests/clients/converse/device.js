@@ -8,6 +8,9 @@ let hasStarted = false;
 
 document.addEventListener("securitypolicyviolation", ({ blockedURI }) => blockedURI.includes("://") && foreign.push(blockedURI));
 
+// Converse 14 picks one of a hundred prekeys at random, and cannot decrypt with the one whose id is 0.
+converse.env.u.getRandomInt = (end) => 1 + Math.floor(Math.random() * (end - 1));
+
 // Only a plugin gets the API.
 converse.plugins.add("device", {
   initialize() {
