@@ -24,6 +24,13 @@ impl Problem {
             "the dump is cut off {place}: make it again, and look whether the disk was full"
         ))
     }
+
+    /// Something stands in the dump that no tool writes there.
+    pub fn damaged(why: &str) -> Self {
+        Self::Dump(format!(
+            "{why}, so the dump is damaged: make it again, and keep messages of the tool out of it"
+        ))
+    }
 }
 
 pub type Result<T> = std::result::Result<T, Problem>;

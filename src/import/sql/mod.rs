@@ -1,7 +1,7 @@
 //! Dumps of PostgreSQL and MySQL: text with SQL, read once from the beginning to the end.
 //!
 //! They differ in how texts are written, and in `COPY`, which only PostgreSQL has. Everything that is
-//! not about the tables of Openfire is skipped.
+//! not about the tables of Openfire is skipped, but never what may have been a row of theirs.
 
 mod copy;
 mod scanner;
@@ -50,6 +50,9 @@ const NO_COLUMNS: [&str; 9] = [
     "exclude",
 ];
 
+/// What can follow the last row of `INSERT`, as in `ON CONFLICT DO NOTHING`.
+const AFTER_ROWS: [&str; 3] = ["on", "as", "returning"];
+
 struct Dump<'s, R, S> {
     scanner: Scanner<R>,
     sink: &'s mut S,
@@ -65,7 +68,7 @@ struct Dump<'s, R, S> {
 /// Reads a dump. `is_mysql` says whether a backslash in a text is an escape.
 ///
 /// # Errors
-/// The dump is cut, or has the tables of several servers.
+/// The dump is cut or damaged, or has the tables of several servers.
 pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<Told> {
     let mut dump = Dump {
         scanner: Scanner::new(input, is_mysql),
@@ -108,7 +111,13 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 self.skip()?;
             }
             word if word.is("set") => self.set()?,
-            _ => self.skip()?,
+            word if word.is("alter") => self.skip()?,
+            // With `2>&1` or `docker exec -t` the dump has lines such as "pg_dump: reading schemas".
+            Token::Word(_) if self.scanner.peek()? == Some(b':') => {
+                self.scanner.line(&mut Vec::new())?;
+            }
+            Token::Sign(b'(' | b',') => return Err(stray_rows()),
+            _ => self.skip_unknown()?,
         }
         Ok(true)
     }
@@ -125,10 +134,27 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         Ok(())
     }
 
+    /// The same for one that begins with another word. It must not have rows.
+    fn skip_unknown(&mut self) -> Result<()> {
+        self.scanner.keeps = false;
+        loop {
+            match self.token()? {
+                Token::Sign(b';') => return Ok(()),
+                Token::Sign(b'\\') => return self.command(),
+                word if word.is("values") || word.is("stdin") => return Err(stray_rows()),
+                _ => {}
+            }
+        }
+    }
+
     /// A command for `psql`, which is a line of its own.
     fn command(&mut self) -> Result<()> {
         let mut line = Vec::new();
         self.scanner.line(&mut line)?;
+        // The end of the rows of `COPY`, or a null among them.
+        if matches!(line.first(), Some(b'.' | b'N')) {
+            return Err(stray_rows());
+        }
         let line = String::from_utf8_lossy(&line);
         if let Some(database) = line.strip_prefix("connect ") {
             let name = database.split_whitespace().next_back();
@@ -318,7 +344,11 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 }
                 Token::Sign(b';') => return Ok(()),
                 Token::Sign(b',') => {}
-                _ => return self.skip(), // such as ON CONFLICT
+                word if AFTER_ROWS.iter().any(|known| word.is(known)) => return self.skip(),
+                _ => {
+                    let why = format!("something else stands between the rows of {table}");
+                    return Err(Problem::damaged(&why));
+                }
             }
         }
     }
@@ -374,7 +404,11 @@ fn check(table: &str, columns: &Columns, values: usize) -> Result<()> {
         return Ok(());
     }
     let columns = columns.len();
-    Err(Problem::new(format!(
-        "a row of {table} has {values} values for {columns} columns, so the dump is damaged"
+    Err(Problem::damaged(&format!(
+        "a row of {table} has {values} values for {columns} columns"
     )))
+}
+
+fn stray_rows() -> Problem {
+    Problem::damaged("there are rows that belong to no table")
 }

@@ -116,6 +116,28 @@ proptest! {
         }
     }
 
+    /// Such as a message of the tool, which has written both of its outputs to the file.
+    #[test]
+    fn a_foreign_line_loses_no_row_unseen(
+        names in proptest::collection::vec("[a-z]{1,5}", 1..5),
+        foreign in prop::sample::select(vec!["pg_dump: dumping contents of table \"public.ofuser\"", "Connection closed", "\u{1b}[0m"]),
+        place: prop::sample::Index,
+    ) {
+        let values: Values = names.into_iter().map(|name| (name, None)).collect();
+        for (dump, is_mysql) in [
+            (as_copy(&values), false),
+            (as_inserts(&values), false),
+            (as_mysql(&values).replace("),(", "),\n("), true),
+        ] {
+            let mut lines: Vec<&str> = dump.lines().collect();
+            lines.insert(place.index(lines.len()), foreign);
+            let dump = lines.join("\n");
+            if let Ok(read) = rows(dump.as_bytes(), is_mysql) {
+                prop_assert_eq!(read.0.len(), values.len(), "{}", dump);
+            }
+        }
+    }
+
     #[test]
     fn nothing_makes_the_reader_panic(dump in "(COPY |INSERT INTO |ofuser|VALUES|CREATE TABLE |FROM stdin;|[(),;'\"\\\\$a\n./*-]){0,40}", is_mysql: bool) {
         let _ = rows(dump.as_bytes(), is_mysql);
@@ -126,6 +148,40 @@ proptest! {
 fn a_tool_that_does_not_say_when_it_is_done_needs_no_last_line() {
     let dump = "-- Adminer 4.8.1 MySQL 10.11.6-MariaDB dump\nCREATE TABLE t (a int);\n";
     assert!(rows(dump.as_bytes(), true).is_ok());
+}
+
+#[test]
+fn messages_of_the_tool_between_statements_do_no_harm() {
+    let values = vec![("mira".to_owned(), None)];
+    let verbose = as_copy(&values).replace("COPY", "pg_dump: processing data for table\nCOPY");
+    let warning =
+        "Warning: A partial dump from a server that has GTIDs. If you don't want them, say so.\n";
+    for (dump, is_mysql) in [
+        (verbose, false),
+        (warning.to_owned() + &as_mysql(&values), true),
+        ("Enter password: \n".to_owned() + &as_mysql(&values), true),
+    ] {
+        let read = rows(dump.as_bytes(), is_mysql).map(|rows| rows.0.len());
+        assert_eq!(read.ok(), Some(1), "{dump}");
+    }
+}
+
+#[test]
+fn rows_behind_a_statement_that_cannot_be_read_are_not_left_out() {
+    let values = vec![("mira".to_owned(), None), ("tom".to_owned(), None)];
+    for (dump, is_mysql) in [
+        (as_copy(&values).replace("COPY ", "COPY\u{a0}"), false),
+        (as_copy(&values).replace("COPY", "-- COPY"), false),
+        (
+            as_inserts(&values).replace("INSERT ", "INSERT\u{a0}"),
+            false,
+        ),
+        (as_mysql(&values).replace("),(", ");("), true),
+    ] {
+        let error = rows(dump.as_bytes(), is_mysql).err();
+        let is_named = error.is_some_and(|error| error.to_string().contains("damaged"));
+        assert!(is_named, "{dump}");
+    }
 }
 
 #[test]
