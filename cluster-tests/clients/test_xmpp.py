@@ -284,9 +284,13 @@ def test_commands_do_what_the_api_does(node):
 def test_a_request_for_acknowledgements_before_the_login_fails_alone(node):
     client = Raw(node).start_tls()
     client.send(HEADER).until("</stream:features>")
-    assert "unexpected-request" in client.send("<enable xmlns='urn:xmpp:sm:3'/>").until("</failed>")
-    client.send("<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='NONE'/>")
+    enable = "<enable xmlns='urn:xmpp:sm:3'/>"
+    client.send(f"{enable}<auth xmlns='urn:ietf:params:xml:ns:xmpp-sasl' mechanism='NONE'/>")
+    assert "unexpected-request" in client.until("</failed>")
     assert "<invalid-mechanism" in client.until("</failure>")
+    # Who does not go on is not kept for the 30 s of a login.
+    client.socket.settimeout(20)
+    assert "<connection-timeout" in client.send(enable).rest()
 
 
 def test_clients_make_accounts_only_where_that_is_allowed(node):

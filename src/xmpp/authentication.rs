@@ -1,5 +1,8 @@
 //! Logs a client in: asks the service what the machine of SASL wants to know.
 
+use std::time::Duration;
+
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::channel::Stop;
@@ -19,22 +22,30 @@ use crate::base::secrets::{ScramHash, Secret};
 use crate::telemetry::metrics::Bound;
 use crate::telemetry::metrics::xmpp::LOGINS;
 
+/// How long a client may be silent that has asked for something out of turn. It may wait for the end.
+const AFTER_REFUSAL: Duration = Duration::from_secs(3);
+
 impl Negotiation<'_> {
     pub(super) async fn authenticate(&mut self) -> Result<Entry, Stop> {
         let mut login = within(self.begun + LOGIN_TIME, self.offer()).await?;
         let mut name = String::new();
-        let mut registers = false;
+        let (mut registers, mut deadline) = (false, None);
         loop {
-            let element = self.element_of_stranger(registers).await?;
+            let element = self.element_of_stranger(registers);
+            let element = match deadline.take() {
+                Some(deadline) => within(deadline, element).await?,
+                None => element.await?,
+            };
             let (service, address) = (&self.server.service, self.address);
             if let Some(answer) = register::answer_stranger(service, address, &element).await {
                 registers = true;
                 self.channel.send(&answer).await?;
                 continue;
             }
-            // The client can go on (XEP-0198 §3).
+            // The client can still log in (XEP-0198 §3).
             if element.namespace() == ns::SM {
                 self.channel.send(&failed("unexpected-request")).await?;
+                deadline = Some(Instant::now() + AFTER_REFUSAL);
                 continue;
             }
             if !matches!(element.namespace(), ns::SASL | ns::SASL2) {
