@@ -1,6 +1,8 @@
 //! Users.
 
 use std::borrow::Cow;
+use std::hint::black_box;
+use std::sync::Arc;
 
 use actix_web::http::StatusCode;
 
@@ -35,14 +37,37 @@ pub fn unknown(given: &str) -> ApiError {
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let wanted = wanted(&call);
+    let is_search = call.query.get("search").is_some();
     Ok(listing::records::<Users, _>(
         call.list(),
         move |after, piece| {
+            if !is_search {
+                prefetch(state.users.after(after));
+            }
             piece.fill(state.users.after(after), |name, user| {
                 wanted(name, user).then(|| entity(name, user))
             })
         },
     ))
+}
+
+/// Brings about as many accounts into the processor's cache as a piece of the list has. Their texts lie
+/// all over the memory. This short loop waits for many at once, and the writer would wait for each.
+fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
+    const PIECE: usize = 256;
+    let touch = |text: &str| black_box(text.bytes().next());
+    let users: Vec<_> = users.take(PIECE).collect();
+    for (name, user) in &users {
+        touch(name);
+        black_box((user.name.is_some(), user.properties.len()));
+    }
+    for (_, user) in &users {
+        black_box([&user.name, &user.email].map(|text| text.as_deref().map(touch)));
+        black_box(user.properties.first().map(|(key, _)| key.len()));
+    }
+    for (key, value) in users.iter().flat_map(|(_, user)| &user.properties) {
+        black_box((touch(key), touch(value)));
+    }
 }
 
 /// Which users the query asks for.
