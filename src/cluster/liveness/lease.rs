@@ -89,8 +89,10 @@ impl MajorityLease {
                 End::Expected(_) => true,
                 End::Over => is_valid,
             };
+            // Whoever has seen it run out waits for it, also if it is renewed before it was over here.
+            let is_back = is_valid && !now.is_ahead();
             *now = if is_valid { end } else { End::Over };
-            changed
+            changed || is_back
         });
         match (changed, is_valid) {
             (true, true) => tracing::info!("in contact with a majority: serving requests"),
@@ -210,6 +212,15 @@ mod tests {
         let late = MajorityLease::new(End::Expected(uptime()));
         late.set(None);
         late.lost().await;
+    }
+
+    #[test]
+    fn a_lease_that_ran_out_unnoticed_wakes_those_who_wait_for_it() {
+        let lease = MajorityLease::new(End::At(uptime()));
+        let mut waiting = std::pin::pin!(lease.acquired());
+        assert_eq!(waiting.as_mut().now_or_never(), None);
+        lease.set(Some(uptime() + Duration::from_secs(3600)));
+        assert_eq!(waiting.now_or_never(), Some(()));
     }
 
     #[test]
