@@ -1,6 +1,7 @@
 """A node loses its majority for a moment. It tells clients nothing that it cannot know."""
 
 import contextlib
+import os
 import re
 import signal
 
@@ -30,15 +31,21 @@ def wait_for_status(node, status):
 
 
 @contextlib.contextmanager
-def first_alone(nodes):
-    for node in nodes[1:]:
+def frozen(*nodes):
+    for node in nodes:
         node.process.send_signal(signal.SIGSTOP)
+        os.waitpid(node.process.pid, os.WUNTRACED)  # until all its threads stand still
     try:
         yield
     finally:
-        for node in nodes[1:]:
+        for node in nodes:
             node.process.send_signal(signal.SIGCONT)
-    wait_for_status(nodes[0], 200)
+
+
+@pytest.fixture(autouse=True)
+def all_serve(nodes):
+    for node in nodes:
+        wait_for_status(node, 200)
 
 
 def test_stanzas_wait_for_the_majority_and_keep_their_order(nodes):
@@ -49,7 +56,7 @@ def test_stanzas_wait_for_the_majority_and_keep_their_order(nodes):
         enter = f"<presence to='{ROOM}/{user}'><x xmlns='http://jabber.org/protocol/muc'/></presence>"
         clients[user].send(f"<presence/>{enter}<message id='of-{user}' to='{ROOM}' type='groupchat'><body>hello</body></message>")
 
-    with first_alone(nodes):
+    with frozen(*nodes[1:]):
         enter_and_say("ann")  # while the node still believes in its majority
         wait_for_status(nodes[0], 503)
         enter_and_say("bob")
@@ -57,20 +64,43 @@ def test_stanzas_wait_for_the_majority_and_keep_their_order(nodes):
         assert "type='error'" not in client.until(f"id='of-{user}'") + client.until("</message>")
 
 
+def resumable(node, user):
+    """A client with a session, and the request that resumes it."""
+    client = Raw(node, "tls").login(user, "phone")
+    session = re.search("id='([^']+)'", client.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").until("/>"))[1]
+    return client, f"<resume xmlns='urn:xmpp:sm:3' previd='{session}' h='0'/>"
+
+
+def authenticated(node, user):
+    client = Raw(node, "tls")
+    client.plain(user)
+    client.send(HEADER).until("</stream:features>")
+    return client
+
+
 def test_a_node_without_a_majority_does_not_say_that_a_session_is_over(nodes):
     """The client would begin anew, and send again what has arrived."""
-    old = Raw(nodes[1], "tls").login("ann", "phone")
-    session = re.search("id='([^']+)'", old.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").until("/>"))[1]
-    resume = f"<resume xmlns='urn:xmpp:sm:3' previd='{session}' h='0'/>"
-
-    def logged_in():
-        client = Raw(nodes[0], "tls")
-        client.plain("ann")
-        client.send(HEADER).until("</stream:features>")
-        return client
-
-    client = logged_in()
-    with first_alone(nodes):
+    _old, resume = resumable(nodes[1], "ann")
+    client = authenticated(nodes[0], "ann")
+    with frozen(*nodes[1:]):
         answer = client.send(resume).until("<resource-constraint")
         assert "<stream:error" in answer and "<failed" not in answer, answer
-    logged_in().send(resume).until("<resumed")
+    wait_for_status(nodes[0], 200)
+    authenticated(nodes[0], "ann").send(resume).until("<resumed")
+
+
+def test_a_client_is_not_kept_waiting_if_the_majority_goes_while_its_session_moves(nodes):
+    _old, resume = resumable(nodes[1], "bob")
+    client = authenticated(nodes[0], "bob")
+
+    def is_remote():
+        return nodes[0].sessions().get(f"bob@{DOMAIN}/phone", {}).get("node") == "Remote"
+
+    with frozen(nodes[1]):
+        wait_for_status(nodes[0], 200)
+        assert is_remote()
+        client.send(resume)
+        eventually(lambda: not is_remote(), "the move")
+        with frozen(nodes[2]):
+            # On a slow machine the node has given the session up before.
+            assert re.search("<resource-constraint|<item-not-found", client.until("/>"))

@@ -29,6 +29,9 @@ const LEAST_SLEEP: Duration = Duration::from_secs(5);
 /// How often a session is looked for that moves.
 const ATTEMPTS: usize = 3;
 
+/// A session and how many stanzas its client has received, or the refusal.
+type Found = Result<(Arc<Client>, u32), Element>;
+
 impl Session {
     /// Answers an element of stream management.
     pub fn manage(
@@ -151,14 +154,26 @@ impl Session {
 }
 
 impl Negotiation<'_> {
-    /// Finds the session that a client wants to resume, and how many stanzas the client has
-    /// received. If it is at another node, it comes here. The client can bind a resource after a
-    /// refusal. A node that cannot know ends the stream instead, so that the client asks another one.
+    /// Finds the session that a client wants to resume. If it is at another node, it comes here. The
+    /// client can bind a resource after a refusal. A node without a majority ends the stream instead,
+    /// so that the client asks another one.
     pub async fn find_session(
         &self,
         user: &Localpart,
         request: &Element,
-    ) -> Result<Result<(Arc<Client>, u32), Element>, StreamError> {
+    ) -> Result<Found, StreamError> {
+        tokio::select! {
+            biased;
+            () = self.server.service.lease().lost() => Err(cut_off()),
+            found = self.look_for_session(user, request) => found,
+        }
+    }
+
+    async fn look_for_session(
+        &self,
+        user: &Localpart,
+        request: &Element,
+    ) -> Result<Found, StreamError> {
         let id = request.attr("previd").and_then(ResumptionId::parse);
         let received = request.attr("h").and_then(|count| count.parse().ok());
         let (Some(id), Some(received)) = (id, received) else {
