@@ -17,7 +17,7 @@ use crate::base::jid::Domain;
 
 use super::{
     CollectionId, Context, LogEntry, Output, Proposal, Refusal, Report, RequestId, State, Step,
-    encoding, requests, users,
+    encoding, jobs, requests, users,
 };
 pub use world::{World, empty, name, writing};
 
@@ -106,6 +106,11 @@ proptest! {
     #[test]
     fn a_deleted_user_leaves_nothing_behind(proposals in arbitrary::proposals(60)) {
         let mut world = World { state: applied(&proposals) };
+        // Requests that wait in a job can name anybody, like those that have not been sent yet.
+        let numbers: Vec<u64> = world.state.jobs.iter().map(|(number, _)| number).collect();
+        for number in numbers {
+            world.apply(jobs::Command::Stop(number));
+        }
         world.apply(arbitrary::create("ann"));
         world.apply(users::Command::Delete(name("ann"))).outcome.unwrap();
         let audit = CollectionId::Audit as u8;
