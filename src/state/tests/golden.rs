@@ -41,7 +41,7 @@ macro_rules! golden {
 const ALL: [Golden; 2] = [golden!(1), golden!(2)];
 
 /// The format whose files [`write_golden`] writes.
-const UNRELEASED: u8 = 2;
+const UNRELEASED: u8 = 3;
 
 fn bytes(file: &str) -> Vec<Vec<u8>> {
     let hex = file.lines().map(|line| line.split(' ').next().unwrap());
