@@ -106,7 +106,7 @@ fuzz-api: build $(CLIENTS)/.installed ## Throw generated requests at every endpo
 	HEARTH_BIN=$(TARGET)/debug/hearth EXAMPLES=$(or $(EXAMPLES),400) SEED=$(or $(SEED),random) $(PYTEST) cluster-tests/clients/test_document.py
 
 # The last release. Its binary can also be given.
-RELEASE := 1d9cbac
+RELEASE := 9f64f86
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 
 upgrade-test: build $(OLD) $(CLIENTS)/.installed ## Upgrade a cluster of the last release node by node, under load (OLD, its binary)

@@ -9,7 +9,7 @@ import requests
 
 from conftest import eventually
 from stanzas import ask, finish, stanzas
-from subjects import AWAY, MUC, PEOPLE
+from subjects import AWAY, MUC, PEOPLE, pubsub
 
 
 def without_use(text):
@@ -117,6 +117,8 @@ def questions(run, user):
     yield "reserved nickname", ("<query xmlns='http://jabber.org/protocol/disco#info' node='x-roomuser-item'/>", tea)
     yield "configuration", (f"<query xmlns='{MUC}#owner'/>", tea)
     yield "outcasts", (f"<query xmlns='{MUC}#admin'><item affiliation='outcast'/></query>", tea)
+    if run.store_format >= 2:
+        yield from pubsub.questions(run)
 
 
 class Closing:

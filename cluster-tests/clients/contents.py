@@ -1,7 +1,7 @@
 """Fills a server with something of every kind, and asks for all of it again.
 
 It works with any release, with one node or with several of different releases. As a program it writes what
-`cluster-tests/released` keeps of a release: `HEARTH_BIN=… python contents.py FOLDER`.
+`cluster-tests/released` keeps of a release: `HEARTH_BIN=… python contents.py FOLDER`. The folder is named after the store format.
 """
 
 import itertools
@@ -14,7 +14,7 @@ import uuid
 
 from asking import everything
 from conftest import DOMAIN, Node, eventually
-from subjects import SERVICE, clients, rooms, system, users
+from subjects import SERVICE, clients, pubsub, rooms, system, users
 from xmpp_client import Raw
 
 # Messages stay for ever, whenever the tests are run.
@@ -36,8 +36,10 @@ PARTS = (
 class Contents:
     """What a run with this mark has stored. Several runs can fill the same server."""
 
-    def __init__(self, mark, secrets=None):
+    def __init__(self, mark, secrets=None, store_format=1):
         self.mark = mark
+        # The run uses only features that this store format can hold.
+        self.store_format = store_format
         # What only its first answer tells: API keys by their name.
         self.secrets = secrets or {}
 
@@ -55,6 +57,8 @@ class Contents:
         self.nodes = itertools.cycle(nodes)
         for fill in PARTS:
             fill(self)
+        if self.store_format >= 2:
+            pubsub.publish(self)
 
     def api(self, method, path, body=None, status=None, key=None, **more):
         """A write that is repeated at the next node until one can answer."""
@@ -81,8 +85,8 @@ class Contents:
 def write(folder):
     """Writes a store with a snapshot and a log behind it, and what its server answers."""
     folder.mkdir(parents=True, exist_ok=True)
-    runs = [Contents("1"), Contents("2")]
     node = Node(KEEPING + "[store]\nsnapshot_log_entries = 100\n").serving()
+    runs = [Contents(mark, store_format=int(folder.name)) for mark in "12"]
     data = pathlib.Path(node.folder.name) / "data"
     runs[0].fill([node])
     eventually(lambda: list((data / "snapshots").glob("*.snapshot")), "a snapshot")

@@ -15,20 +15,20 @@ from contents import KEEPING, Contents, unpack
 
 RELEASED = pathlib.Path(__file__).parent.parent / "released"
 
-MEANT: list[tuple[str, str, str, str]] = [
-    ("archive of tea", r" to='[^']*'(?= type='groupchat')", "", "a room's archive has messages as the room got them, for nobody in particular"),
-    ("finds", r"(?<=</x>)<stanza-id [^>]*></stanza-id>(?=<delay)", "", "an invitation is in no archive, so it has no place there"),
-    ("configuration", r"(from='tea(\w+)@.*?)(<field label='Admins'.*?)?(?=</x></query></iq>)", r"\1<field label='Admins' type='jid-multi' var='muc#roomconfig_roomadmins'><value>cid\2@example.org</value></field><field label='Owners' type='jid-multi' var='muc#roomconfig_roomowners'><value>ann\2@example.org</value></field>", "the form of a room also has its people"),
+MEANT: list[tuple[int, str, str, str, str]] = [
+    (2, "archive of tea", r" to='[^']*'(?= type='groupchat')", "", "a room's archive has messages as the room got them, for nobody in particular"),
+    (2, "finds", r"(?<=</x>)<stanza-id [^>]*></stanza-id>(?=<delay)", "", "an invitation is in no archive, so it has no place there"),
+    (2, "configuration", r"(from='tea(\w+)@.*?)(<field label='Admins'.*?)?(?=</x></query></iq>)", r"\1<field label='Admins' type='jid-multi' var='muc#roomconfig_roomadmins'><value>cid\2@example.org</value></field><field label='Owners' type='jid-multi' var='muc#roomconfig_roomowners'><value>ann\2@example.org</value></field>", "the form of a room also has its people"),
 ]
-"""Differences that are meant: to which questions, what in the old answer, what is there instead, and why. All but the last are
-regular expressions, as `re.sub` takes them."""
+"""Intended differences: the format whose release introduced it, the questions it applies to, the text in the old answer, its
+replacement, and the reason. The three in the middle are regular expressions for `re.sub`."""
 
 
-def expected(question, answer):
-    """The old answer with all differences that are meant."""
+def expected(question, answer, store_format):
+    """The answer of the release of `store_format`, with the intended differences of all later releases applied."""
     text = json.dumps(answer, ensure_ascii=False)
-    for asked, old, new, _ in MEANT:
-        if re.search(asked, question):
+    for since, asked, old, new, _ in MEANT:
+        if since > store_format and re.search(asked, question):
             text = re.sub(old, new, text)
     return json.loads(text)
 
@@ -52,14 +52,15 @@ def differences(old, new):
 @pytest.mark.parametrize("folder", sorted(RELEASED.glob("*/store.tar.xz")), ids=lambda file: f"format {file.parent.name}")
 def test_a_released_store_opens_with_the_same_answers(folder):
     kept = json.loads(folder.with_name("answers.json").read_text())
-    runs = [Contents(mark, secrets) for mark, secrets in kept["secrets"].items()]
+    store_format = int(folder.parent.name)
+    runs = [Contents(mark, secrets, store_format) for mark, secrets in kept["secrets"].items()]
     node = Node(KEEPING, start=False)
     unpack(folder, node.folder.name)
     node.resume()
     found = everything(runs, node)
-    old = {question: expected(question, answer) for question, answer in kept["answers"].items()}
+    old = {question: expected(question, answer, store_format) for question, answer in kept["answers"].items()}
     assert differences(old, found) == {}
-    unused = [why for asked, text, _, why in MEANT if not any(re.search(asked, question) and re.search(text, json.dumps(answer, ensure_ascii=False)) for question, answer in kept["answers"].items())]
+    unused = [why for since, asked, text, _, why in MEANT if since == store_format + 1 and not any(re.search(asked, question) and re.search(text, json.dumps(answer, ensure_ascii=False)) for question, answer in kept["answers"].items())]
     assert unused == [], "these differences are none"
     # The next start reads what this one has written.
     before = answers(runs[0], node)

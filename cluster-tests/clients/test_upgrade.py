@@ -5,6 +5,7 @@ phase all of them must hold the same bytes and give the same answers. A rule tha
 """
 
 import asyncio
+import functools
 import itertools
 import os
 import pathlib
@@ -36,6 +37,16 @@ PAUSE = 0.2
 CALM = "[cluster]\ntransfer_after_ms = 3600000\nfence_after_ms = 20000\ndown_after_ms = 40000\n"
 # Whoever was away needs a snapshot.
 CONFIG = KEEPING + CALM + "[store]\nsnapshot_log_entries = 100\nkept_log_bytes = 0\n"
+
+
+@functools.cache
+def newest_format(binary):
+    """The newest store format of a binary. A new standalone node writes it from the start."""
+    node = Node(binary=binary).serving()
+    try:
+        return node.api("GET", "/cluster", own=True).json()["format"]
+    finally:
+        node.stop()
 
 
 class Program(threading.Thread):
@@ -95,8 +106,8 @@ def check_programs(programs, node):
 class Upgrade:
     """The cluster, and what is done with it."""
 
-    def __init__(self, nodes):
-        self.nodes = nodes
+    def __init__(self, nodes, old_format):
+        self.nodes, self.old_format = nodes, old_format
         self.runs: list[Contents] = []
         self.since = time.monotonic()
 
@@ -140,17 +151,22 @@ class Upgrade:
 
     def fill(self):
         """Makes use of everything at all nodes that run."""
-        run = Contents(f"run{len(self.runs)}")
+        run = Contents(f"run{len(self.runs)}", store_format=self.old_format)
         run.fill([self.nodes[node] for node in self.running()])
         self.runs.append(run)
 
-    def refuses_what_is_new(self):
+    def refuses_scopes_of_format_2(self):
         """What an old node could not read is not written, and the caller hears why."""
         key = {"name": "nightly", "scopes": ["backup:read"], "expires": None}
         for node in self.nodes[1:]:
             answer = node.api("POST", "/keys", json=key, own=True)
             assert answer.status_code == 503 and "format 2" in answer.text, answer.text
         assert "nightly" not in self.nodes[1].api("GET", "/keys", own=True).text
+
+    def wait_for_newest_format(self):
+        newest = newest_format(NEW)
+        eventually(lambda: self.status().get("format") == newest, f"format {newest}")
+        assert self.status()["nextFormat"] is None
 
     def same_bytes(self):
         """All nodes hold the same state at the same entry of the log."""
@@ -165,14 +181,14 @@ class Upgrade:
     def compare(self):
         """All nodes hold the same bytes, and give the same answers about the last run."""
         self.same_bytes()
-        first, *others = [as_expected(answers(self.runs[-1], node)) for node in self.nodes]
+        first, *others = [as_expected(answers(self.runs[-1], node), self.old_format) for node in self.nodes]
         for other in others:
             assert differences(first, other) == {}
 
 
-def as_expected(found):
+def as_expected(found, old_format):
     """The answers of any release, without the differences that are meant."""
-    return {question: expected(question, answer) for question, answer in found.items()}
+    return {question: expected(question, answer, old_format) for question, answer in found.items()}
 
 
 def upgrade(cluster):
@@ -197,13 +213,13 @@ def upgrade(cluster):
     cluster.same_bytes()
     cluster.replace(2, NEW, "and comes again")
     told = cluster.status(1)
-    assert told["format"] == 1
-    assert told["nextFormat"]["format"] == 2
+    assert told["format"] == cluster.old_format
+    assert told["nextFormat"]["format"] == cluster.old_format + 1
     assert [one["id"] for one in told["nextFormat"]["waitsFor"]] == [cluster.status(0)["nodeId"]]
-    cluster.refuses_what_is_new()
+    if cluster.old_format == 1:
+        cluster.refuses_scopes_of_format_2()
     cluster.replace(0, NEW, "three new nodes")
-    eventually(lambda: cluster.status()["format"] > 1, "the next format")
-    assert cluster.status()["nextFormat"] is None
+    cluster.wait_for_newest_format()
     cluster.fill()
     cluster.compare()
 
@@ -260,7 +276,7 @@ def test_old_nodes_become_new_ones_while_people_talk():
             create_user(nodes[0], f"guest{at}")
         form = {"roomName": "lab", "persistent": True, "logEnabled": True}
         assert nodes[0].api("POST", "/chatrooms", json=form).status_code == 201
-        asyncio.run(live_during(Upgrade(nodes), upgrade))
+        asyncio.run(live_during(Upgrade(nodes, newest_format(OLD)), upgrade))
     finally:
         end(nodes)
 
@@ -268,8 +284,8 @@ def test_old_nodes_become_new_ones_while_people_talk():
 def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_path):
     nodes = start_cluster(config=CALM, binary=OLD, founder=NEW)
     try:
-        cluster = Upgrade(nodes)
-        assert cluster.status()["format"] == 1
+        cluster = Upgrade(nodes, newest_format(OLD))
+        assert cluster.status()["format"] == cluster.old_format
         for node in nodes:
             # Whether the answers are right is tested elsewhere.
             print(throw_requests(node, tmp_path, "1", os.environ.get("EXAMPLES", "5"), "fuzzing").stdout[-2000:])
@@ -278,28 +294,29 @@ def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_p
             if node.command[0] == OLD:
                 node.halt()
                 node.resume(NEW)
-        eventually(lambda: cluster.status()["format"] > 1, "the next format")
+        cluster.wait_for_newest_format()
         cluster.same_bytes()
     finally:
         end(nodes)
 
 
 def test_a_node_goes_back_as_long_as_it_writes_the_old_format():
-    node = Node(KEEPING + "[cluster]\nformat = 1\n", start=False)
-    unpack(RELEASED / "1" / "store.tar.xz", node.folder.name)
+    old = newest_format(OLD)
+    node = Node(KEEPING + f"[cluster]\nformat = {old}\n", start=False)
+    unpack(RELEASED / str(old) / "store.tar.xz", node.folder.name)
     node.resume(NEW)
-    run = Contents("back")
+    run = Contents("back", store_format=old)
     run.fill([node])
     before = answers(run, node)
     folder = pathlib.Path(node.folder.name)
     told = subprocess.run([NEW, "cluster", "status", "--data-dir", folder / "data"], capture_output=True, text=True, check=True).stdout
-    assert re.search("format +1; 2 waits for node 1 .*cluster.format = 1", told), told
+    assert re.search(f"format +{old}; {old + 1} waits for node 1 .*cluster.format = {old}", told), told
     node.halt()
     node.resume(OLD)
-    assert differences(as_expected(answers(run, node)), as_expected(before)) == {}
+    assert differences(as_expected(answers(run, node), old), as_expected(before, old)) == {}
     node.halt()
     (folder / "hearth.toml").write_text(KEEPING)
     node.resume(NEW)
     node.halt()
-    with pytest.raises(RuntimeError, match="format 2"):
+    with pytest.raises(RuntimeError, match=f"format {newest_format(NEW)}"):
         node.resume(OLD)
