@@ -8,7 +8,7 @@ import re
 import requests
 
 from conftest import eventually
-from stanzas import ask, finish, stanzas
+from stanzas import ask_with_results, exchange, finish, stanzas
 from subjects import AWAY, MUC, PEOPLE, pubsub
 
 
@@ -60,7 +60,7 @@ def answers(run, node):
     for user in PEOPLE:
         with asking(run, user) as client:
             for name, question in questions(run, user):
-                found[f"{run.name(user)} {name}"] = stanzas(ask(client, *question))
+                found[f"{run.name(user)} {name}"] = stanzas("".join(ask_with_results(client, *question)))
     return found
 
 
@@ -70,15 +70,17 @@ def arrivals(run, node):
     for user in PEOPLE:
         with asking(run, user) as client:
             client.send("<presence/>")
-            came = client.until(f"and this, {user}</body>") if user in AWAY else ""
-            came = stanzas(came + ask(client, "<ping xmlns='urn:xmpp:ping'/>"))
+            came = []
+            while user in AWAY and not any(stanza.body == f"and this, {user}" for stanza in came):
+                came += client.collect("message")
+            came = stanzas("".join(came + exchange(client)))
             found[f"{run.name(user)} finds"] = [text for text in came if text.startswith("<message") or "type='subscribe'" in text]
         with asking(run, user) as client:
             client.send(f"<presence to='{run.room('tea')}/{user}'><x xmlns='{MUC}'/></presence>")
-            came = ask(client, "<ping xmlns='urn:xmpp:ping'/>")
-            if "type='error'" not in came and "<subject" not in came:
-                came += client.until("<subject") + client.until("</message>")
-            found[f"{run.name(user)} enters"] = stanzas(came)
+            came = exchange(client)
+            if not any(stanza.error or stanza.matches("message", child="subject") for stanza in came):
+                came += client.collect("message", child="subject")
+            found[f"{run.name(user)} enters"] = stanzas("".join(came))
     return found
 
 

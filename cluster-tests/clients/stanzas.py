@@ -3,24 +3,41 @@
 import re
 from xml.etree import ElementTree
 
+PING = "<ping xmlns='urn:xmpp:ping'/>"
+
+
+def exchange(client, payload=PING, to="", kind="get"):
+    """Sends a request and a ping, and returns all stanzas that arrive until both are answered, except the answer to the ping."""
+    address = f" to='{to}'" if to else ""
+    client.send(f"<iq type='{kind}' id='ask'{address}>{payload}</iq><iq type='get' id='end'>{PING}</iq>")
+    *came, _ = client.collect("iq", id="end")
+    if not any(map(is_reply, came)):
+        came += client.collect("iq", id="ask")
+    return came
+
+
+def is_reply(stanza):
+    return stanza.matches("iq", id="ask")
+
 
 def ask(client, payload, to="", kind="get"):
-    """Sends a request, and gives all that comes up to its answer."""
-    address = f" to='{to}'" if to else ""
-    client.send(f"<iq type='{kind}' id='ask'{address}>{payload}</iq><iq type='get' id='end'><ping xmlns='urn:xmpp:ping'/></iq>")
-    text = client.until("id='end'")
-    client.until(">")
-    return text[: text.rindex("<iq")]
+    """Sends a request, and returns its reply and nothing else."""
+    return next(filter(is_reply, exchange(client, payload, to, kind)))
+
+
+def ask_with_results(client, payload, to="", kind="get"):
+    """Like `ask`, but returns a list that also has the messages with archive results (XEP-0313)."""
+    return [stanza for stanza in exchange(client, payload, to, kind) if is_reply(stanza) or stanza.matches("message", child="result")]
 
 
 def change(client, payload, to=""):
     answer = ask(client, payload, to, "set")
-    assert "type='error'" not in answer, answer
+    assert answer.get("type") == "result", answer
 
 
 def finish(client):
     """Waits until all that was sent has been done, and leaves."""
-    ask(client, "<ping xmlns='urn:xmpp:ping'/>")
+    ask(client, PING)
     client.send("</stream:stream>").rest()
 
 

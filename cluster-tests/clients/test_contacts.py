@@ -254,15 +254,15 @@ def test_a_client_that_has_the_roster_does_not_get_it_again(people):
 
     def ask(version):
         client.send(f"<iq type='get' id='r{version}'><query xmlns='jabber:iq:roster' ver='{version}'/></iq>")
-        return client.until(f"id='r{version}'") + client.until(">")
+        return client.expect("iq", id=f"r{version}").all("query")
 
-    version = (ask("") + client.until("/>")).split("ver='")[1].split("'")[0]
-    assert ask(version).endswith("/>"), "the result is empty"
+    version = ask("")[0].get("ver")
+    assert ask(version) == [], "the result is empty"
     client.send(f"<iq type='set' id='s'><query xmlns='jabber:iq:roster'><item jid='{jid('ben')}' name='B'/></query></iq>")
-    pushed = client.until("</iq>").split("ver='")[1].split("'")[0]
+    pushed = client.expect("iq", type="set").all("query")[0].get("ver")
     assert pushed != version
-    assert ask(pushed).endswith("/>"), "the push has told everything"
-    assert "<query" in ask(version) + client.until("</iq>")
+    assert ask(pushed) == [], "the push has told everything"
+    assert ask(version)
 
 
 @pytest.mark.parametrize(
@@ -280,7 +280,7 @@ def test_a_client_that_has_the_roster_does_not_get_it_again(people):
 def test_a_wrong_roster_item_is_refused(people, item, condition):
     client = Raw(people[0]).start_tls().login("amy")
     client.send(f"<iq type='set' id='s'><query xmlns='jabber:iq:roster'>{item}</query></iq>")
-    assert f"<{condition} " in client.until("</iq>")
+    assert client.expect("iq", id="s").error == condition
     assert people[0].api("GET", "/users/amy/roster").json() == {"rosterItem": []}
 
 

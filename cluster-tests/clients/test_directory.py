@@ -128,7 +128,7 @@ def test_what_comes_from_there_is_changed_there(nodes):
     mira.plain("mira", "pass of mira")
     mira.bind()
     mira.send("<iq type='set' id='v'><vCard xmlns='vcard-temp'><FN>Me</FN></vCard></iq>")
-    assert "not-allowed" in mira.until("</iq>")
+    assert mira.expect("iq", id="v").error == "not-allowed"
 
 
 def test_contacts_see_the_photo_of_the_directory_as_long_as_it_has_one(slapd, nodes):

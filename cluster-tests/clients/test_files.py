@@ -145,10 +145,10 @@ def test_calls_find_their_relay(nodes, people):
     assert nodes[0].api("GET", "/system/properties/xmpp.relay.secret").json()["value"] == "***"
     client = Raw(nodes[0]).start_tls().login("ann", "calls")
     client.send("<iq type='get' id='r'><services xmlns='urn:xmpp:extdisco:2' type='turn'/></iq>")
-    (relay,) = re.findall("<service [^>]*>", client.until("</iq>"))
+    (relay,) = re.findall("<service [^>]*>", client.expect("iq", id="r"))
     assert "port='80'" in relay and "transport='tcp'" in relay and re.search("username='[0-9]+:ann'", relay), relay
     client.send("<iq type='get' id='c'><credentials xmlns='urn:xmpp:extdisco:2'><service type='stun' host='relay.example.org'/></credentials></iq>")
-    assert "type='stun'" in (answer := client.until("</iq>")) and "username" not in answer
+    assert "type='stun'" in (answer := client.expect("iq", id="c")) and "username" not in answer
 
 
 def test_files_outlive_the_node_that_took_them(nodes, people, tmp_path):

@@ -121,7 +121,7 @@ def test_bookmarks_are_the_same_on_every_device_old_and_new(nodes):
         await phone.publish(BOOKMARKS, "tea@rooms", bookmark("Tea"))
         assert await tablet.told(BOOKMARKS) == ("items", [("item", "tea@rooms")])
         old = Raw(nodes[2]).start_tls().login("amy", "old")
-        assert "jid='tea@rooms'" in old.send(private.format("get", "a", "")).until("</iq>")
+        assert "jid='tea@rooms'" in old.send(private.format("get", "a", "")).expect("iq", id="a")
         await tablet.publish(BOOKMARKS, "cake@rooms", bookmark("Cake"))
         # The old client has not seen this one, and does not remove it.
         old.send(private.format("set", "b", "<conference jid='jam@rooms' name='Jam'/>")).until("id='b'")

@@ -83,9 +83,9 @@ def test_one_session_is_ended_by_its_full_address(cluster):
 def test_what_a_client_keeps_for_itself_comes_back(node):
     storage = "<query xmlns='jabber:iq:private'><notes xmlns='storage:rosternotes'>{}</notes></query>"
     client = Raw(node).start_tls().login("cid")
-    assert "<notes xmlns='storage:rosternotes'/>" in client.send(f"<iq type='get' id='1'>{storage.format('')}</iq>").until("</iq>")
+    assert "<notes xmlns='storage:rosternotes'/>" in client.send(f"<iq type='get' id='1'>{storage.format('')}</iq>").expect("iq", id="1")
     client.send(f"<iq type='set' id='2'>{storage.format('<note>hi</note>')}</iq>").until("id='2'")
-    assert "<note>hi</note>" in client.send(f"<iq type='get' id='3'>{storage.format('')}</iq>").until("</iq>")
+    assert "<note>hi</note>" in client.send(f"<iq type='get' id='3'>{storage.format('')}</iq>").expect("iq", id="3")
 
 
 def test_a_session_shows_the_presence_of_the_client(node):
@@ -179,9 +179,9 @@ def test_capabilities_are_named_and_old_clients_get_their_session(node):
     named = re.search("<c [^>]*/>", client.features)[0]
     version = "#".join(re.search(f"{name}='([^']*)'", named)[1] for name in ("node", "ver"))
     client.send("<iq type='set' id='s'><session xmlns='urn:ietf:params:xml:ns:xmpp-session'/></iq>")
-    assert "type='result'" in client.until("id='s'") + client.until(">")
+    assert client.expect("iq", id="s").get("type") == "result"
     client.send(f"<iq type='get' id='c' to='{DOMAIN}'><query xmlns='http://jabber.org/protocol/disco#info' node='{version}'/></iq>")
-    assert "<feature var='urn:xmpp:ping'/>" in client.until("</iq>")
+    assert "<feature var='urn:xmpp:ping'/>" in client.expect("iq", id="c")
 
 
 def test_direct_tls_is_named_by_alpn(node):

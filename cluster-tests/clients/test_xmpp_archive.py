@@ -108,7 +108,7 @@ def query(client, form="", page="", more=""):
         f"<iq type='set' id='q'><query xmlns='urn:xmpp:mam:2' queryid='f'><x xmlns='jabber:x:data' type='submit'>{kind}{fields}</x>"
         f"<set xmlns='http://jabber.org/protocol/rsm'>{page}</set>{more}</query></iq>"
     )
-    return client.until("</iq>")
+    return "".join(stanza for stanza in client.collect("iq", id="q") if stanza.get("id") == "q" or stanza.all("result"))
 
 
 def test_pages_by_hand(cluster, talk):
@@ -146,7 +146,7 @@ def test_clients_learn_that_everything_is_archived(cluster, talk):
     client = Raw(cluster[0]).start_tls().login("eve", "prefs")
     for kind, default, answer in (("get", "", "default='always'"), ("set", " default='always'", "default='always'"), ("set", " default='never'", "<not-allowed")):
         client.send(f"<iq type='{kind}' id='p'><prefs xmlns='urn:xmpp:mam:2'{default}/></iq>")
-        assert answer in client.until("</iq>")
+        assert answer in client.expect("iq", id="p")
 
 
 def test_a_new_account_finds_nothing_of_the_old_one(cluster, talk):

@@ -80,8 +80,7 @@ def test_a_device_reads_what_another_has_just_written(lagging, kind):
     with lagging.client("cid") as desk:
         change(lagging.log_in("cid", "phone"), request.format(content))
         desk.send(f"<iq type='get' id='it'>{request.format('')}</iq>")
-    desk.until("id='it'")
-    assert "new@example.net" in desk.until("</iq>")
+    assert "new@example.net" in desk.expect("iq", id="it")
 
 
 def test_a_message_reaches_who_was_just_unblocked(lagging):
@@ -98,4 +97,4 @@ def test_a_room_is_entered_in_a_service_that_was_just_made(lagging):
     with lagging.client("ann") as ann:
         assert lagging.ahead.api("POST", "/chatservices", json={"serviceName": "club"}).status_code == 201
         ann.send(f"<presence to='tea@club.{DOMAIN}/ann'><x xmlns='http://jabber.org/protocol/muc'/></presence>")
-    assert "code='110'" in ann.until("</presence>")
+    assert 110 in ann.expect("presence", sender=f"tea@club.{DOMAIN}/ann").codes

@@ -108,7 +108,7 @@ def test_cve_2009_1595_nobody_changes_the_password_of_somebody_else(node):
     try:
         client = Raw(node).start_tls().login("ann")
         query = "<query xmlns='jabber:iq:register'><username>admin</username><password>mine</password></query>"
-        assert "forbidden" in client.send(f"<iq type='set' id='p'>{query}</iq>").until("</iq>")
+        assert "forbidden" in client.send(f"<iq type='set' id='p'>{query}</iq>").expect("iq", id="p")
         assert "success" in Raw(node).start_tls().plain("admin", PASSWORD)
     finally:
         node.api("DELETE", "/system/properties/register.password")
@@ -144,9 +144,9 @@ def test_cve_2010_0305_a_client_that_does_not_read_hurts_nobody(node):
 def test_every_unknown_request_is_answered_at_once(node):
     client = Raw(node).start_tls().login("ann")
     for to in ("", f" to='{DOMAIN}'", f" to='ann@{DOMAIN}'", f" to='nobody@{DOMAIN}'", f" to='bob@{DOMAIN}/x'"):
-        answer = client.send(f"<iq type='get' id='1'{to}><query xmlns='no:such:thing'/></iq>").until("</iq>")
+        answer = client.send(f"<iq type='get' id='1'{to}><query xmlns='no:such:thing'/></iq>").expect("iq", id="1")
         assert "service-unavailable" in answer, (to, answer)
-    assert "bad-request" in client.send("<iq type='get' id='2'/>").until("</iq>")
-    assert "jid-malformed" in client.send("<iq type='get' id='3' to='@@'><ping xmlns='urn:xmpp:ping'/></iq>").until("</iq>")
+    assert "bad-request" in client.send("<iq type='get' id='2'/>").expect("iq", id="2")
+    assert "jid-malformed" in client.send("<iq type='get' id='3' to='@@'><ping xmlns='urn:xmpp:ping'/></iq>").expect("iq", id="3")
     client.send("<message to='bob@example.org' type='error'/><iq type='result' id='4'/> </stream:stream>")
     assert client.rest() == "</stream:stream>"

@@ -61,13 +61,13 @@ def test_stanzas_wait_for_the_majority_and_keep_their_order(nodes):
         wait_for_status(nodes[0], 503)
         enter_and_say("bob")
     for user, client in clients.items():
-        assert "type='error'" not in client.until(f"id='of-{user}'") + client.until("</message>")
+        assert [stanza for stanza in client.collect("message", id=f"of-{user}") if stanza.error] == []
 
 
 def resumable(node, user):
     """A client with a session, and the request that resumes it."""
     client = Raw(node, "tls").login(user, "phone")
-    session = re.search("id='([^']+)'", client.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").until("/>"))[1]
+    session = client.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>").expect("enabled").get("id")
     return client, f"<resume xmlns='urn:xmpp:sm:3' previd='{session}' h='0'/>"
 
 

@@ -98,10 +98,10 @@ def test_a_message_to_nobody_comes_back(cluster):
     client = Raw(cluster[0]).start_tls().login("ann")
     for to in (f"nobody@{DOMAIN}", f"{BOB}/gone"):
         client.send(f"<message to='{to}' id='lost'><body>hi</body></message>")
-        answer = client.until("</message>")
-        assert "service-unavailable" in answer and "id='lost'" in answer and f"from='{to}'" in answer
+        answer = client.expect("message", id="lost")
+        assert (answer.error, answer.get("from")) == ("service-unavailable", to)
     client.send("<message to='ann@elsewhere.example' id='far'><body>hi</body></message>")
-    assert "remote-server-not-found" in client.until("</message>")
+    assert client.expect("message", id="far").error == "remote-server-not-found"
 
 
 def test_what_only_a_server_may_say_is_taken_away(cluster):
@@ -116,8 +116,8 @@ def test_what_only_a_server_may_say_is_taken_away(cluster):
     sender = Raw(cluster[0]).start_tls().login("ann")
     for kind in ("chat", "headline"):
         sender.send(f"<message to='{BOB}/raw' type='{kind}'><body>hi</body>{forged}</message>")
-        got = receiver.until("</message>")
-        assert "2001" not in got and "id='9'" not in got
+        got = receiver.expect("message", sender=f"{ANN}/raw", type=kind)
+        assert got.body == "hi" and "2001-01-01" not in got and "id='9'" not in got
         assert all(name not in got for name in ("carbons", "mam:2", "occupant-id"))
 
 
@@ -167,8 +167,8 @@ def test_clients_on_two_nodes_ask_each_other(cluster):
 def test_a_stream_is_resumed_and_nothing_is_lost(cluster):
     old = Raw(cluster[0]).start_tls().login("bob", "phone")
     old.send("<enable xmlns='urn:xmpp:sm:3' resume='true'/>")
-    enabled = old.until("/>")
-    previd = enabled.split(" id='")[1].split("'")[0]
+    enabled = old.expect("enabled")
+    previd = enabled.get("id")
     old.send("<presence/>").until("<presence")
     sender = Raw(cluster[1]).start_tls().login("ann")
     sender.send(chat("one"))
@@ -182,9 +182,9 @@ def test_a_stream_is_resumed_and_nothing_is_lost(cluster):
     new.plain("bob")
     new.send(HEADER).until("</stream:features>")
     new.send(f"<resume xmlns='urn:xmpp:sm:3' previd='{previd}' h='2'/>")
-    assert "h='2'" in new.until("/>")
-    assert "<body>two</body>" in new.until("</message>")
-    assert "<body>three</body>" in new.until("</message>")
+    assert new.expect("resumed").get("h") == "2"
+    assert new.expect("message").body == "two"
+    assert new.expect("message").body == "three"
 
 
 def test_unread_messages_are_counted_and_invitations_wait(cluster):
@@ -205,8 +205,7 @@ def test_unread_messages_are_counted_and_invitations_wait(cluster):
         assert unread(cluster[0]) == 2
         raw = Raw(cluster[0]).start_tls().login("dee")
         raw.send("<presence/>").until("<body>two</body>")
-        raw.until("</message>")
-        invitation = raw.until("</message>")
+        invitation = raw.expect("message")
         assert "<reason>Tea is served</reason>" in invitation and "urn:xmpp:delay" in invitation
         assert f"from='lab@conference.{DOMAIN}'" in invitation
         assert unread(cluster[1]) == 0
@@ -225,7 +224,7 @@ def device(node, user, resource):
 def nothing_comes(client):
     """Whether no message comes before the answer to a request."""
     client.send(f"<iq type='get' id='now' to='{DOMAIN}'><ping xmlns='urn:xmpp:ping'/></iq>")
-    return "<message" not in client.until("id='now'")
+    return all(stanza.name != "message" for stanza in client.collect("iq", id="now"))
 
 
 def say(client, to, text):
@@ -240,7 +239,7 @@ def test_what_a_sleeping_device_has_missed_reaches_the_one_in_use(cluster):
     phone = device(cluster[2], "eva", "phone")
     assert nothing_comes(phone)
     laptop.socket.close()
-    assert "<body>one</body>" in phone.until("</message>")
+    assert phone.expect("message").body == "one"
 
 
 def test_what_was_acknowledged_does_not_come_again(cluster):
@@ -252,7 +251,7 @@ def test_what_was_acknowledged_does_not_come_again(cluster):
     old.send("<a xmlns='urn:xmpp:sm:3' h='2'/><r xmlns='urn:xmpp:sm:3'/>").until("<a ")
     say(ann, f"fay@{DOMAIN}", "two")
     new = device(cluster[2], "fay", "phone")
-    assert "<body>two</body>" in new.until("</message>")
+    assert new.expect("message").body == "two"
     assert "<conflict" in old.rest()
 
 
@@ -266,7 +265,7 @@ def test_what_was_acknowledged_does_not_come_again_after_an_administrator_ended_
     assert "<not-authorized" in old.rest()
     say(ann, f"ida@{DOMAIN}", "two")
     new = device(cluster[2], "ida", "phone")
-    assert "<body>two</body>" in new.until("</message>")
+    assert new.expect("message").body == "two"
 
 
 def test_a_message_during_login_comes_once(cluster):
@@ -296,4 +295,4 @@ def test_who_asks_a_client_that_is_gone_gets_an_answer(cluster):
     ann.send(f"<iq type='get' id='v' to='eva@{DOMAIN}/tablet'><query xmlns='jabber:iq:version'/></iq>")
     asleep.until("jabber:iq:version")
     asleep.socket.close()
-    assert "service-unavailable" in ann.until("</iq>")
+    assert ann.expect("iq", id="v").error == "service-unavailable"

@@ -139,7 +139,7 @@ def test_clients_log_in_through_the_balancer(way):
 
         eventually(try_answers, "the balancer")
         client = Raw.__new__(Raw)
-        client.socket, client.seen = socket.create_connection(("127.0.0.1", port), 60, ("127.0.0.7", 0)), ""
+        client.attach(socket.create_connection(("127.0.0.1", port), 60, ("127.0.0.7", 0)))
         client.encrypt() if way == "tls" else client.start_tls()
         client.login("ann")
         assert [session["hostAddress"] for session in node.sessions().values()] == ["127.0.0.7"]

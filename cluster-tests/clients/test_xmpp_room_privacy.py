@@ -1,12 +1,9 @@
 """What a room tells to whom, and what it keeps to itself."""
 
-import re
-
 from conftest import DOMAIN
-from test_xmpp_rooms import MUC, SERVICE, ask, configure, enter, log_in, room, say, users  # noqa: F401
+from stanzas import PING, exchange
+from test_xmpp_rooms import MUC, SERVICE, ask, configure, enter, log_in, refusal, room, say, users  # noqa: F401
 from xmpp_client import Raw
-
-PING = "<ping xmlns='urn:xmpp:ping'/>"
 
 
 def meet(cluster, room, *names):
@@ -16,8 +13,7 @@ def meet(cluster, room, *names):
         enter(client, room, name)
     for at, client in enumerate(clients[:-1]):
         for later in names[at + 1 :]:
-            client.until(f"from='{room}/{later}'")
-            client.until("</presence>")
+            client.expect("presence", sender=f"{room}/{later}")
     return clients
 
 
@@ -35,10 +31,10 @@ def test_everybody_is_told_what_has_changed(cluster, room):
     ann, bob = meet(cluster, room, "ann", "bob")
     for name, value, code in (("whois", "moderators", 173), ("whois", "anyone", 172), ("enablelogging", 0, 171), ("enablelogging", 1, 170), ("roomname", "Lab", 104)):
         configure(ann, room, **{f"muc__roomconfig_{name}": value})
-        assert re.findall("code='([0-9]+)'", bob.until("</message>")) == [str(code)]
+        assert bob.expect("message", sender=room).codes == {code}
     settings = cluster[2].api("GET", "/chatrooms/lab").json()
     assert cluster[2].api("PUT", "/chatrooms/lab", json={**settings, "logEnabled": False}).status_code == 200
-    assert "code='171'" in bob.until("</message>")
+    assert 171 in bob.expect("message", sender=room).codes
     assert "urn:xmpp:mam:2" not in ask(bob, room, "<query xmlns='http://jabber.org/protocol/disco#info'/>")
 
 
@@ -47,22 +43,22 @@ def test_new_presence_brings_nobody_back(cluster, room):
     say(ann, room, "hello")
     bob.until("hello</body>")
     ask(ann, room, f"<query xmlns='{MUC}#admin'><item nick='bob' role='none'/></query>", "set")
-    bob.until("code='307'")
-    bob.until("</presence>")
+    bob.expect("presence", sender=f"{room}/bob", code=307)
     bob.send(f"<presence to='{room}/bob'><show>away</show></presence>")
-    answer = bob.until("</presence>")
-    assert "type='unavailable'" in answer and all(f"code='{code}'" in answer for code in (110, 307, 333))
-    assert f"{room}/bob" not in ask(ann, room, "<query xmlns='http://jabber.org/protocol/disco#items'/>")
+    answer = bob.expect("presence", sender=f"{room}/bob")
+    assert answer.get("type") == "unavailable" and answer.codes >= {110, 307, 333}
+    occupants = ask(ann, room, "<query xmlns='http://jabber.org/protocol/disco#items'/>").all("item")
+    assert [item.get("jid") for item in occupants] == [f"{room}/ann"]
     for _ in range(2):
         burst = enter(bob, room, "bob")
         assert f"from='{room}/ann'" in burst and "hello</body>" in burst
     bob.send(f"<presence to='{room}/ '><x xmlns='{MUC}'/></presence>")
-    assert "<jid-malformed" in bob.until("</presence>")
+    assert refusal(bob, "presence") == "jid-malformed"
     bob.send(f"<presence type='unavailable' to='{room}/bob'><status>Bye</status></presence>")
     assert "<status>Bye</status>" in ann.until("Bye</status>")
     bob.until("Bye</status>")
     bob.send(f"<presence type='unavailable' to='{room}/bob'/>")
-    assert "<error" not in ask(bob, room, PING)
+    assert not any(stanza.error for stanza in exchange(bob, PING, room))
     assert "<not-acceptable" in ask(bob, f"gone@{SERVICE}/bob", PING)
 
 
@@ -71,17 +67,17 @@ def test_who_is_blocked_in_a_room_cannot_whisper(cluster, room):
     whisper = "<message to='{}/{}' type='chat' id='w'>{}</message>"
     for content in ("<body>psst</body>", "<composing xmlns='http://jabber.org/protocol/chatstates'/>"):
         bob.send(whisper.format(room, "ann", content))
-        assert "<occupant-id" in ann.until("</message>")
+        assert ann.expect("message", sender=f"{room}/bob", type="chat").all("occupant-id")
         bob.send(whisper.format(room, "nobody", content))
-        assert "<item-not-found" in bob.until("</message>")
+        assert refusal(bob, "message") == "item-not-found"
     block = f"<block xmlns='urn:xmpp:blocking'><item jid='{room}/bob'/></block>"
     ann.send(f"<iq type='set' id='b'>{block}</iq>").until("id='b'")
     cluster[1].api("GET", "/users/bob")  # From then on the node of the other one knows it, too.
     for content in ("<body>psst</body>", "<composing xmlns='http://jabber.org/protocol/chatstates'/>"):
         bob.send(whisper.format(room, "ann", content))
-        assert "<service-unavailable" in bob.until("</message>")
+        assert refusal(bob, "message") == "service-unavailable"
         ann.send(whisper.format(room, "bob", content))
-        assert "<blocked" in ann.until("</message>")
+        assert ann.expect("message", type="error").all("blocked")
     assert "<service-unavailable" in ask(bob, f"{room}/ann", PING)
     ann.send("<iq type='set' id='u'><unblock xmlns='urn:xmpp:blocking'/></iq>").until("id='u'")
     cluster[2].api("GET", "/users/bob")
@@ -92,7 +88,6 @@ def test_an_answer_goes_to_the_client_that_has_asked(cluster, room):
     phone = Raw(cluster[2]).start_tls().login("bob", "phone")
     enter(phone, room, "bob")
     phone.send(f"<iq type='get' id='v' to='{room}/ann'><query xmlns='jabber:iq:version'/></iq>")
-    request = ann.until("jabber:iq:version")
-    number = re.findall(" id='([^']*)'", request)[-1]
+    number = ann.expect("iq", type="get", child="query").get("id")
     ann.send(f"<iq type='result' id='{number}' to='{room}/bob'><query xmlns='jabber:iq:version'><name>raw</name></query></iq>")
-    assert re.search("<iq [^>]*id='v'", phone.until("<name>raw</name>"))
+    assert "<name>raw</name>" in phone.expect("iq", id="v")

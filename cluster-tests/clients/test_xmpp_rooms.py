@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+import stanzas
 from conftest import DOMAIN, create_user, eventually, start_cluster
 from xmpp_client import Raw
 
@@ -35,10 +36,10 @@ def log_in(node, user):
 
 
 def enter(client, room, nick, more=""):
-    """Enters, and gives all that came up to the subject."""
+    """Joins, and returns the text of the room's stanzas up to the subject."""
     client.send(f"<presence to='{room}/{nick}'><x xmlns='{MUC}'>{more}</x></presence>")
-    text = client.until("<subject")
-    return text + client.until("</message>")
+    came = client.collect("message", type="groupchat", child="subject")
+    return "".join(stanza for stanza in came if (stanza.get("from") or "").partition("/")[0] == room)
 
 
 def form(kind, **fields):
@@ -48,14 +49,28 @@ def form(kind, **fields):
 
 
 def ask(client, room, payload, kind="get"):
-    """Sends a request, and gives all that comes up to its answer."""
-    client.send(f"<iq type='{kind}' id='ask' to='{room}'>{payload}</iq><iq type='get' id='end'><ping xmlns='urn:xmpp:ping'/></iq>")
-    return client.until("id='end'")
+    """Sends a request to a room, and returns its reply and nothing else."""
+    return stanzas.ask(client, payload, room, kind)
+
+
+def search_archive(client, room, query):
+    """The text of the results of an archive query, and of its reply."""
+    return "".join(stanzas.ask_with_results(client, query, room, "set"))
+
+
+def next_chat(client):
+    """The next message that somebody has written to a room."""
+    return client.expect("message", type="groupchat", child="body")
+
+
+def refusal(client, name):
+    """The condition of the next error of this kind of stanza."""
+    return client.expect(name, type="error").error
 
 
 def configure(owner, room, **fields):
     query = f"<query xmlns='{MUC}#owner'>{form('roomconfig', **fields)}</query>"
-    assert "<error" not in ask(owner, room, query, "set")
+    stanzas.change(owner, query, room)
 
 
 def say(client, room, text):
@@ -68,7 +83,7 @@ def test_everybody_hears_the_same_on_every_node(cluster, room):
     assert "code='110'" in first and "affiliation='owner' role='moderator'" in first
     burst = enter(bob, room, "Bob")
     assert burst.index(f"{room}/Ann") < burst.index(f"{room}/Bob") < burst.index("code='110'")
-    assert f"from='{room}/Bob'" in ann.until("</presence>")
+    ann.expect("presence", sender=f"{room}/Bob")
     enter(cid, room, "Cid")
     for client in (ann, bob):
         client.until(f"from='{room}/Cid'")
@@ -78,8 +93,8 @@ def test_everybody_hears_the_same_on_every_node(cluster, room):
     for client in (ann, bob, cid):
         texts = []
         while len(texts) < 30:
-            message = client.until("</message>")
-            texts.append((re.search("<body>(.*)</body>", message)[1], re.search("<stanza-id [^>]* id='([^']+)'", message)[1]))
+            message = next_chat(client)
+            texts.append((message.body, message.all("stanza-id")[0].get("id")))
         heard.append(texts)
     assert heard[0] == heard[1] == heard[2]
     history = cluster[2].api("GET", "/chatrooms/lab/chathistory").json()["message"]
@@ -101,7 +116,8 @@ def test_who_says_something_and_leaves_at_once_is_heard(cluster, room):
     enter(bob, room, "Bob")
     words = "".join(f"<message to='{room}' type='groupchat'><body>{number}</body></message>" for number in range(9))
     bob.send(f"{words}<presence to='{room}/Bob' type='unavailable'/>")
-    assert re.findall("<body>(.)</body>", ann.until("type='unavailable'")) == list("012345678")
+    came = ann.collect("presence", sender=f"{room}/Bob", type="unavailable")
+    assert [stanza.body for stanza in came if stanza.get("type") == "groupchat"] == list("012345678")
 
 
 def test_nicknames_subjects_and_private_messages(cluster, room):
@@ -110,25 +126,24 @@ def test_nicknames_subjects_and_private_messages(cluster, room):
     enter(bob, room, "Bob")
     ann.until(f"from='{room}/Bob'")
     bob.send(f"<presence to='{room}/Ann'/>")
-    assert "<conflict" in bob.until("</presence>")
+    assert refusal(bob, "presence") == "conflict"
     bob.send(f"<presence to='{room}/Robert'/>")
-    assert "nick='Robert'" in (gone := ann.until("</presence>")) or "nick='Robert'" in (gone := ann.until("</presence>"))
-    assert "code='303'" in gone
+    gone = ann.expect("presence", sender=f"{room}/Bob", type="unavailable")
+    assert "nick='Robert'" in gone and 303 in gone.codes
     ann.until(f"from='{room}/Robert'")
     ann.send(f"<message to='{room}' type='groupchat'><subject>Tea</subject></message>")
-    assert "<subject>Tea</subject>" in bob.until("</message>")
+    assert "<subject>Tea</subject>" in bob.expect("message", child="subject")
     assert cluster[2].api("GET", "/chatrooms/lab").json()["subject"] == "Tea"
-    ann.until("</message>")
+    ann.expect("message", child="subject")
     ann.send(f"<message to='{room}/Robert' type='chat'><body>psst</body></message>")
-    whisper = bob.until("</message>")
-    assert "psst" in whisper and f"from='{room}/Ann'" in whisper
+    whisper = bob.expect("message", type="chat")
+    assert (whisper.body, whisper.get("from")) == ("psst", f"{room}/Ann")
     ann.send(f"<iq type='get' id='self' to='{room}/Ann'><ping xmlns='urn:xmpp:ping'/></iq>")
-    assert "type='result'" in ann.until("id='self'")
+    assert ann.expect("iq", id="self").get("type") == "result"
     ann.send(f"<iq type='get' id='v' to='{room}/Robert'><query xmlns='jabber:iq:version'/></iq>")
-    request = bob.until("</iq>")
-    assert f"from='{room}/Ann'" in request
+    assert bob.expect("iq", type="get", child="query").get("from") == f"{room}/Ann"
     bob.send(f"<iq type='result' id='v' to='{room}/Ann'><query xmlns='jabber:iq:version'><name>raw</name></query></iq>")
-    answer = ann.until("</iq>")
+    answer = ann.expect("iq", id="v")
     assert "<name>raw</name>" in answer and f"from='{room}/Robert'" in answer
 
 
@@ -138,19 +153,18 @@ def test_moderators_and_the_api_decide_who_is_inside(cluster, room):
         enter(client, room, nick)
     kick = "<iq type='set' id='k' to='{}'><query xmlns='http://jabber.org/protocol/muc#admin'><item nick='{}' role='none'><reason>Bye</reason></item></query></iq>"
     bob.send(kick.format(room, "Cid"))
-    assert "<forbidden" in bob.until("</error>")
+    assert bob.expect("iq", id="k").error == "forbidden"
     ann.send(kick.format(room, "Cid"))
-    kicked = cid.until("code='307'")
+    kicked = cid.expect("presence", code=307)
     assert "<reason>Bye</reason>" in kicked
     bob.until("code='307'")
     assert cluster[0].api("POST", f"/chatrooms/lab/outcasts/bob@{DOMAIN}").status_code == 201
     for client in (ann, bob):
-        client.until("code='301'")
-        client.until("</presence>")
+        client.expect("presence", sender=f"{room}/Bob", code=301)
     bob.send(f"<presence to='{room}/Bob'><x xmlns='{MUC}'/></presence>")
-    assert "<forbidden" in bob.until("</presence>")
+    assert refusal(bob, "presence") == "forbidden"
     assert cluster[1].api("DELETE", "/chatrooms/lab").status_code == 200
-    assert "<destroy" in ann.until("</presence>")
+    assert "<destroy" in ann.expect("presence", sender=f"{room}/Ann", type="unavailable")
 
 
 def test_a_client_makes_a_room(cluster):
@@ -158,18 +172,18 @@ def test_a_client_makes_a_room(cluster):
     room = f"new@{SERVICE}"
     assert "code='201'" in enter(ann, room, "Ann")
     bob.send(f"<presence to='{room}/Bob'><x xmlns='{MUC}'/></presence>")
-    assert "<item-not-found" in bob.until("</presence>")
+    assert refusal(bob, "presence") == "item-not-found"
     owner = "http://jabber.org/protocol/muc#owner"
     ann.send(f"<iq type='get' id='f' to='{room}'><query xmlns='{owner}'/></iq>")
-    assert "muc#roomconfig_maxusers" in ann.until("</iq>")
+    assert "muc#roomconfig_maxusers" in ann.expect("iq", id="f")
     admins = f"<field var='muc#roomconfig_roomadmins'><value>bob@{DOMAIN}</value></field>"
     ann.send(f"<iq type='set' id='s' to='{room}'><query xmlns='{owner}'><x xmlns='jabber:x:data' type='submit'>{admins}</x></query></iq>")
     ann.until("id='s'")
     assert "affiliation='admin'" in enter(bob, room, "Bob")
-    items = ann.send(f"<iq type='get' id='i' to='{SERVICE}'><query xmlns='http://jabber.org/protocol/disco#items'/></iq>").until("id='i'")
-    assert room in items + ann.until("</iq>")
+    items = ann.send(f"<iq type='get' id='i' to='{SERVICE}'><query xmlns='http://jabber.org/protocol/disco#items'/></iq>").expect("iq", id="i")
+    assert room in items
     for client, nick in ((ann, "Ann"), (bob, "Bob")):
-        client.send(f"<presence to='{room}/{nick}' type='unavailable'/>").until("type='unavailable'")
+        client.send(f"<presence to='{room}/{nick}' type='unavailable'/>").expect("presence", sender=f"{room}/{nick}", type="unavailable")
     assert eventually(lambda: cluster[2].api("GET", "/chatrooms/new").status_code == 404, "the end of the room")
 
 
@@ -180,18 +194,19 @@ def test_people_are_invited_refuse_and_are_sent_elsewhere(cluster, room):
     enter(ann, room, "Ann")
     mediated = f"<message to='{room}'><x xmlns='{MUC}#user'>{{}}</x></message>"
     ann.send(mediated.format(f"<invite to='cid@{DOMAIN}'><reason>Tea?</reason></invite>"))
-    invited = cid.until("Tea?</reason>")
-    assert f"from='{room}'" in invited and f"<invite from='ann@{DOMAIN}/r'>" in invited
+    invited = cid.expect("message", sender=room, child="invite")
+    assert "<reason>Tea?</reason>" in invited and f"<invite from='ann@{DOMAIN}/r'>" in invited
     cid.send(mediated.format(f"<decline to='ann@{DOMAIN}/r'><reason>Too late</reason></decline>"))
-    assert f"<decline from='cid@{DOMAIN}'>" in ann.until("Too late</reason>")
+    assert f"<decline from='cid@{DOMAIN}'><reason>Too late</reason>" in ann.expect("message", child="decline")
     cid.send(mediated.format("<decline to='ann@elsewhere.example'/>"))
-    assert "<remote-server-not-found" in cid.until("</error>")
+    assert refusal(cid, "message") == "remote-server-not-found"
     ann.send(f"<message to='bob@{DOMAIN}'><x xmlns='jabber:x:conference' jid='{room}' reason='Come'/></message>")
-    assert f"from='ann@{DOMAIN}/r'" in bob.until("jabber:x:conference") + bob.until("</message>")
+    assert "jabber:x:conference" in bob.expect("message", sender=f"ann@{DOMAIN}/r", child="x")
     enter(bob, room, "Bob")
     destroy = f"<destroy jid='kitchen@{SERVICE}'><reason>Fire</reason></destroy>"
     assert "<error" not in ask(ann, room, f"<query xmlns='{MUC}#owner'>{destroy}</query>", "set")
-    assert f"jid='kitchen@{SERVICE}'" in bob.until("Fire</reason>")
+    destroyed = bob.expect("presence", child="destroy")
+    assert f"jid='kitchen@{SERVICE}'" in destroyed and "<reason>Fire</reason>" in destroyed
 
 
 def test_nobody_outside_learns_what_happens_in_a_closed_room(cluster, room):
@@ -207,10 +222,10 @@ def test_nobody_outside_learns_what_happens_in_a_closed_room(cluster, room):
         assert f"{room}/Ann" not in ask(dee, room, items)
         for question in (members.format("affiliation='member'"), members.format("role='moderator'")):
             assert "<forbidden" in ask(dee, room, question)
-        found = ask(dee, room, "<query xmlns='urn:xmpp:mam:2'/>", "set")
+        found = search_archive(dee, room, "<query xmlns='urn:xmpp:mam:2'/>")
         assert "<forbidden" in found and "safe" not in found
     say(dee, room, "hello?")
-    assert "<not-acceptable" in dee.until("</error>")
+    assert refusal(dee, "message") == "not-acceptable"
 
 
 def test_only_the_people_of_a_dead_node_leave():
@@ -232,7 +247,7 @@ def test_only_the_people_of_a_dead_node_leave():
         # The others are told later: she may come back at another node.
         eventually(lambda: inside() == [f"{room}/bob", f"{room}/cid"], "her end in the list")
         say(clients[1], room, "still here")
-        assert "still here" in clients[2].until("</message>")
+        assert next_chat(clients[2]).body == "still here"
     finally:
         for node in nodes:
             node.stop()
@@ -247,18 +262,19 @@ def test_users_become_members_and_keep_their_nicknames(cluster, room):
     assert "muc#register_roomnick" in ask(bob, room, question)
     assert "<bad-request" in ask(bob, room, register, "set")
     assert "<error" not in ask(bob, room, register.format(form("register", muc__register_roomnick="Bobby")), "set")
-    assert f"jid='bob@{DOMAIN}'" in ann.until("</message>")
+    assert f"jid='bob@{DOMAIN}'" in ann.expect("message", sender=room, child="item")
     assert "<registered" in (answer := ask(bob, room, question)) and "<username>Bobby</username>" in answer
     assert "name='Bobby'" in ask(bob, room, "<query xmlns='http://jabber.org/protocol/disco#info' node='x-roomuser-item'/>")
     assert cluster[2].api("GET", "/chatrooms/lab/members").json()["members"] == [f"bob@{DOMAIN}"]
     cid.send(f"<presence to='{room}/Bobby'><x xmlns='{MUC}'/></presence>")
-    assert "<conflict" in cid.until("</presence>")
+    assert refusal(cid, "presence") == "conflict"
     configure(ann, room, muc__roomconfig_membersonly=1)
     cid.send(f"<presence to='{room}/Cid'><x xmlns='{MUC}'/></presence>")
-    assert "<registration-required" in cid.until("</presence>")
+    assert refusal(cid, "presence") == "registration-required"
     cid.send("<presence/>")
     assert "<error" not in ask(cid, room, register.format(form("register", muc__register_roomnick="Cid")), "set")
-    assert f"cid@{DOMAIN}" in ann.until("muc#register_allow")
+    application = ann.expect("message", sender=room, child="field")
+    assert f"cid@{DOMAIN}" in application and "muc#register_allow" in application
     fields = {"x-muc__register_jid": f"cid@{DOMAIN}", "muc__register_roomnick": "Cid", "muc__register_allow": "1"}
     ann.send(f"<message to='{room}'>{form('register', **fields)}</message>")
     cid.until("<invite")
@@ -271,17 +287,17 @@ def test_visitors_ask_for_voice(cluster, room):
     configure(ann, room, muc__roomconfig_moderatedroom=1)
     assert "role='visitor'" in enter(bob, room, "Bob")
     say(bob, room, "let me speak")
-    assert "<forbidden" in bob.until("</message>")
+    assert refusal(bob, "message") == "forbidden"
     bob.send(f"<message to='{room}'>{form('request', muc__role='participant')}</message>")
-    asked = ann.until("muc#request_allow")
-    assert f"<value>bob@{DOMAIN}/r</value>" in asked and "<value>Bob</value>" in asked
+    asked = ann.expect("message", sender=room, child="field")
+    assert "muc#request_allow" in asked and f"<value>bob@{DOMAIN}/r</value>" in asked and "<value>Bob</value>" in asked
     fields = {"muc__role": "participant", "muc__jid": f"bob@{DOMAIN}/r", "muc__roomnick": "Bob", "muc__request_allow": "1"}
     bob.send(f"<message to='{room}'>{form('request', **fields)}</message>")
-    assert "<forbidden" in bob.until("</message>"), "nobody gives himself a voice"
+    assert refusal(bob, "message") == "forbidden", "nobody gives himself a voice"
     ann.send(f"<message to='{room}'>{form('request', **fields)}</message>")
-    bob.until("role='participant'")
+    assert "role='participant'" in bob.expect("presence", sender=f"{room}/Bob")
     say(bob, room, "thank you")
-    assert "thank you" in bob.until("</body>")
+    assert next_chat(bob).body == "thank you"
 
 
 def test_the_archive_knows_who_has_said_what(cluster, room):
@@ -292,12 +308,13 @@ def test_the_archive_knows_who_has_said_what(cluster, room):
     ann.until("one</body>")
     forged = f"<x xmlns='{MUC}#user'><item jid='ann@{DOMAIN}'/></x>"
     bob.send(f"<message to='{room}' type='groupchat'><body>two</body>{forged}</message>")
-    assert "<item" not in ann.until("two</body>") + ann.until("</message>")
+    message = next_chat(ann)
+    assert message.body == "two" and not message.all("item")
     ann.send(f"<message to='{room}' type='groupchat'><subject>Tea</subject></message>").until("Tea</subject>")
 
     def search(client, with_):
         fields = f"<field var='FORM_TYPE'><value>urn:xmpp:mam:2</value></field><field var='with'><value>{with_}</value></field>"
-        came = ask(client, room, f"<query xmlns='urn:xmpp:mam:2'><x xmlns='jabber:x:data' type='submit'>{fields}</x></query>", "set")
+        came = search_archive(client, room, f"<query xmlns='urn:xmpp:mam:2'><x xmlns='jabber:x:data' type='submit'>{fields}</x></query>")
         return "".join(re.findall("<result .*?</result>|<error.*?</error>", came))
 
     for with_, texts in ((f"bob@{DOMAIN}", ["two"]), (f"{room}/Ann", ["one"]), (f"ann@{DOMAIN}/other", []), (room, ["one", "two"])):
@@ -322,7 +339,7 @@ def test_the_rooms_of_a_service_are_listed_page_by_page(cluster):
     def page(more=""):
         wanted = f"<set xmlns='http://jabber.org/protocol/rsm'><max>2</max>{more}</set>"
         client.send(f"<iq type='get' id='p' to='pages.{DOMAIN}'><query xmlns='http://jabber.org/protocol/disco#items'>{wanted}</query></iq>")
-        return re.findall("jid='(r.)@", client.until("</iq>"))
+        return re.findall("jid='(r.)@", client.expect("iq", id="p"))
 
     assert [page(), page("<after>r2</after>"), page("<after>r4</after>")] == [["r1", "r2"], ["r3", "r4"], ["r5"]]
     assert [page("<before/>"), page("<before>r4</before>")] == [["r4", "r5"], ["r2", "r3"]]

@@ -28,7 +28,7 @@ class People(dict):
         client = self.setdefault((node, user), None) or Raw(node).start_tls().login(user, f"r{len(self)}")
         self[node, user] = client
         client.send(f"<iq type='get' id='s' to='{SERVICE}'><request xmlns='{UPLOAD}' filename='{name}' size='{size}' content-type='{kind}'/></iq>")
-        answer = client.until("</iq>")
+        answer = client.expect("iq", id="s")
         found = re.search("<put url='([^']*)'>.*?>(Bearer [^<]*)<", answer)
         return answer, *(found.groups() if found else ("", ""))
 

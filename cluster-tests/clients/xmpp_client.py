@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import codecs
 import contextlib
 import socket
 import ssl
@@ -9,6 +10,7 @@ import ssl
 import slixmpp
 
 from conftest import DOMAIN, PATIENCE, eventually
+from xml_stream import Stanza, spans
 
 HEADER = f"<?xml version='1.0'?><stream:stream to='{DOMAIN}' version='1.0' xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>"
 
@@ -58,10 +60,15 @@ class Raw:
     """A connection that sends what it is told, byte by byte."""
 
     def __init__(self, node, way="starttls"):
-        self.socket = socket.create_connection(("127.0.0.1", node.ports[way]), PATIENCE)
-        self.seen = ""
+        self.attach(socket.create_connection(("127.0.0.1", node.ports[way]), PATIENCE))
         if way == "tls":
             self.encrypt()
+
+    def attach(self, connection):
+        """Uses a connection that has received nothing yet."""
+        self.socket, self.decoder = connection, codecs.getincrementaldecoder("utf-8")()
+        # Text that is not read yet, and text that `until` has read since the last parsed stanza.
+        self.seen, self.skipped = "", []
 
     def encrypt(self):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -75,19 +82,54 @@ class Raw:
         return self
 
     def until(self, marker):
-        """Everything up to a text, which has to come."""
+        """All text up to a marker, for stream negotiation and for waiting.
+
+        The text can contain unrelated stanzas. To assert on a stanza, use `expect`."""
         while marker not in self.seen:
-            came = self.socket.recv(65536)
-            assert came, f"{marker} did not come, but {self.seen!r}"
-            self.seen += came.decode()
+            assert self.read(), f"{marker} did not come, but {self.seen!r}"
         text, self.seen = self.seen.split(marker, 1)
+        self.skipped.append(text + marker)
         return text + marker
+
+    def read(self):
+        """Receives more text. Returns False at the end of the connection."""
+        came = self.socket.recv(65536)
+        self.seen += self.decoder.decode(came)
+        return bool(came)
+
+    def next_stanza(self):
+        """The next stanza of which `until` has read no part, or None at the end of the connection."""
+        skipped = "".join(self.skipped)
+        while True:
+            text = skipped + self.seen
+            for start, end in spans(text):
+                if start >= len(skipped):
+                    self.seen, self.skipped = text[end:], []
+                    return Stanza(text[start:end])
+            if not self.read():
+                return None
+
+    def collect(self, name, **criteria):
+        """All stanzas up to and including the first that matches. See `Stanza.matches` for the criteria."""
+        came = []
+        while not came or not came[-1].matches(name, **criteria):
+            try:
+                stanza = self.next_stanza()
+            except TimeoutError:
+                stanza = None
+            assert stanza, f"no {name} with {criteria} came, but {came} and {self.seen!r}"
+            came.append(stanza)
+        return came
+
+    def expect(self, name, **criteria):
+        """The first stanza that matches. Those before it are dropped."""
+        return self.collect(name, **criteria)[-1]
 
     def rest(self):
         """Everything up to the end of the connection."""
         with contextlib.suppress(ConnectionError, ssl.SSLError):
-            while came := self.socket.recv(65536):
-                self.seen += came.decode()
+            while self.read():
+                pass
         text, self.seen = self.seen, ""
         return text
 
@@ -122,7 +164,7 @@ def wait_for_pubsub(node, user):
 
     def is_on():
         account.send("<iq type='get' id='i'><query xmlns='http://jabber.org/protocol/disco#info'/></iq>")
-        return "type='pep'" in account.until("</iq>")
+        return "type='pep'" in account.expect("iq", id="i")
 
     eventually(is_on, "publish-subscribe on all nodes")
     account.socket.close()

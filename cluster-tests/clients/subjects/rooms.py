@@ -48,8 +48,7 @@ def meet(run):
 
     def enter(client, room, nick):
         client.send(f"<presence to='{room}/{nick}'><show>away</show><x xmlns='{MUC}'><history maxstanzas='5'/></x></presence>")
-        client.until("<subject")
-        client.until(">")
+        client.expect("message", child="subject")
 
     def say(client, room, text):
         client.send(f"<message to='{room}' type='groupchat' id='say'><body>{text}</body></message>").until(f"{text}</body>")
@@ -62,7 +61,7 @@ def meet(run):
     change(gil, register.format("<remove/>"), tea)
     for number in range(4):
         say((ann, bob)[number % 2], tea, f"cup {number}")
-    bob.send(f"<presence to='{tea}/Bobby'/>").until("code='110'")
+    bob.send(f"<presence to='{tea}/Bobby'/>").expect("presence", sender=f"{tea}/Bobby", code=110)
     ann.send(f"<message to='{tea}' type='groupchat'><subject>Earl Grey – ☕</subject></message>").until("☕</subject>")
     ann.send(f"<message to='{tea}/Bobby' type='chat'><body>psst</body></message>")
     bob.until("psst</body>")
@@ -82,7 +81,7 @@ def meet(run):
         if kind == "goes":
             change(dee, f"<query xmlns='{MUC}#owner'><destroy jid='{new}'><reason>Fire</reason></destroy></query>", room)
         else:
-            dee.send(f"<presence to='{room}/Dee' type='unavailable'/>").until("type='unavailable'")
+            dee.send(f"<presence to='{room}/Dee' type='unavailable'/>").expect("presence", sender=f"{room}/Dee", type="unavailable")
     dee.send(f"<presence to='{tea}/Dee' type='unavailable'/>")
     finish(gil)
     for user in AWAY:
