@@ -11,6 +11,7 @@ mod export;
 mod failure;
 mod health;
 mod import;
+mod log;
 mod manual;
 mod open_files;
 mod output;
@@ -72,6 +73,11 @@ enum Command {
     Context(contexts::Command),
     /// Show the data directory of a stopped node: log index, checksum of the state, audit chain.
     State(state::State),
+    /// List the Raft log entries of a stopped node, with the command and the author of each.
+    ///
+    /// Nothing is applied, so it also works on a node in a crash loop. The arguments of commands,
+    /// such as secrets and message texts, are never shown.
+    Log(log::Log),
     /// Make a backup of a running cluster, or check one.
     Backup(Box<backup::Backup>),
     /// Make the data directory of a new cluster from a backup.
@@ -80,7 +86,15 @@ enum Command {
     Import(Box<import::Import>),
     /// Write all accounts, groups and rooms to a file that other servers can read.
     Export(export::Export),
-    /// Make a new cluster from one stopped node, when the majority of the old cluster is lost.
+    /// Repair a stopped node: make a new cluster from it, or skip a log entry that crashes it.
+    ///
+    /// Without --skip-entry, the node becomes the only member of a new cluster. Use this when the
+    /// majority is permanently lost. Run it without --yes on all survivors first, and choose the
+    /// one whose log ends last: compare the term, then the node that led, then the index. Writes
+    /// that only the other nodes had are lost. The others then rejoin with empty data directories.
+    ///
+    /// With --skip-entry, one log entry is discarded and the members stay. Use this when the nodes
+    /// crash at the same entry on every start.
     Recover(recover::Recover),
     /// Print what changes in the cluster, as it happens.
     Watch(watch::Watch),
@@ -189,6 +203,7 @@ fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
         Command::Api(api) => api.run(),
         Command::Context(context) => context.run(),
         Command::State(state) => state.run(),
+        Command::Log(log) => log.run(),
         Command::Backup(backup) => backup.run(),
         Command::Restore(restore) => restore.run(),
         Command::Import(import) => import.run(),

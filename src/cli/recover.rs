@@ -1,25 +1,23 @@
-//! `hearth recover`: makes a new cluster from one node, when the majority is lost.
+//! `hearth recover`: repairs a stopped node. It makes a new cluster from it when the majority is
+//! lost, or skips a log entry that crashes it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use crate::raft::{LogId, NodeId, StoppedNode};
+use crate::raft::{LogId, NodeId, OpenError, StoppedNode};
 
 use super::{Failure, say};
 
-/// Makes a new cluster from one stopped node.
-///
-/// Use it when the majority of a cluster is lost for good: the rest can neither write nor change
-/// its members. Run it without --yes on all survivors first, and choose the one whose log ends
-/// last: compare the term, then the node that led, then the index. Writes that only the lost nodes
-/// had are gone. Then move the data directories of the other nodes away, and let them join the new
-/// cluster.
 #[derive(Args, Debug)]
 pub struct Recover {
     /// Data directory of the stopped node.
     #[arg(long, value_name = "DIR", default_value = "./data")]
     data_dir: PathBuf,
+    /// Discard the log entry at this index and keep the members. Stop all nodes, and run the
+    /// command with the same index on each of them.
+    #[arg(long, value_name = "INDEX")]
+    skip_entry: Option<u64>,
     /// Make the change. Without it nothing is changed.
     #[arg(long)]
     yes: bool,
@@ -27,40 +25,101 @@ pub struct Recover {
 
 impl Recover {
     pub fn run(self) -> Result<(), Failure> {
-        let dir = &self.data_dir;
-        if !dir.join("node.json").exists() {
-            return Err(format!("{} is not a data directory", dir.display()).into());
+        let node = open(&self.data_dir)?;
+        describe(&node)?;
+        match self.skip_entry {
+            Some(index) => self.skip(node, index),
+            None => self.force_new_cluster(node),
         }
-        let node = StoppedNode::open(dir)?;
-        let (me, last) = (node.identity().node_id, node.last());
-        say(&format!(
-            "node      {me}\ncluster   {}\nvoters    {}\n",
-            node.identity().cluster_id,
-            list(&node.voters())
-        ))?;
-        let end = last.map_or_else(
-            || "nowhere".to_owned(),
-            |LogId { leader_id, index }| {
-                format!(
-                    "in term {} of node {}, at index {index}",
-                    leader_id.term, leader_id.node_id
-                )
-            },
-        );
-        say(&format!("log ends  {end}\n"))?;
-        let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    }
+
+    fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
         if !self.yes {
-            runtime.block_on(node.close())?;
-            say(
+            close(node)?;
+            return say(
                 "nothing is changed; with --yes this node would be the whole of a new cluster, and no other of the old one let in\n",
-            )?;
-            return Ok(());
+            );
         }
-        let cluster = runtime.block_on(node.recover())?;
+        let me = node.identity().node_id;
+        let cluster = block_on(node.recover())?;
         say(&format!(
             "node {me} is the whole of the cluster {cluster} now: start it as before; once it serves, the others join it with empty data directories\n"
         ))
     }
+
+    fn skip(&self, node: StoppedNode, index: u64) -> Result<(), Failure> {
+        let plan = match node.plan_skip(index) {
+            Ok(plan) => plan,
+            Err(error) => {
+                close(node)?;
+                return Err(error.into());
+            }
+        };
+        match plan.entries.split_first() {
+            None if plan.is_done => say(&format!("skip      entry {index} is already skipped\n"))?,
+            None => say(&format!(
+                "skip      entry {index}, which this node has not received yet\n"
+            ))?,
+            Some((entry, retries)) => {
+                say(&format!("skip      {entry}\n"))?;
+                for retry in retries {
+                    say(&format!("retry     {retry}\n"))?;
+                }
+            }
+        }
+        if !self.yes {
+            close(node)?;
+            return say(&format!(
+                "nothing is changed; with --yes this node would discard entry {index} permanently\n"
+            ));
+        }
+        let cluster = block_on(node.skip(plan))?;
+        say(&format!(
+            "entry {index} is skipped, and the cluster id is now {cluster}; run the same command on every other node, then start them all\n"
+        ))
+    }
+}
+
+/// Opens the data directory of a stopped node without applying its log.
+pub(super) fn open(dir: &Path) -> Result<StoppedNode, Failure> {
+    if !dir.join("node.json").exists() {
+        return Err(format!("{} is not a data directory", dir.display()).into());
+    }
+    Ok(StoppedNode::open(dir)?)
+}
+
+pub(super) fn close(node: StoppedNode) -> Result<(), Failure> {
+    block_on(node.close())
+}
+
+fn block_on<T>(work: impl Future<Output = Result<T, OpenError>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    Ok(runtime.block_on(work)?)
+}
+
+fn describe(node: &StoppedNode) -> Result<(), Failure> {
+    say(&format!(
+        "node      {}\ncluster   {}\nvoters    {}\n",
+        node.identity().node_id,
+        node.identity().cluster_id,
+        list(&node.voters())
+    ))?;
+    let end = node.last().map_or_else(
+        || "nowhere".to_owned(),
+        |LogId { leader_id, index }| {
+            format!(
+                "in term {} of node {}, at index {index}",
+                leader_id.term, leader_id.node_id
+            )
+        },
+    );
+    say(&format!("log ends  {end}\n"))?;
+    if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
+        for entry in node.describe(index..index.saturating_add(1))? {
+            say(&format!("crashed   at {entry}\n"))?;
+        }
+    }
+    Ok(())
 }
 
 fn list(voters: &[NodeId]) -> String {

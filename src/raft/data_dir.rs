@@ -7,6 +7,8 @@
 //! snapshots/  the newest snapshot
 //! index/      the index of archived messages; it is made again when it is gone
 //! files/      uploaded files; what is missing comes from other nodes
+//! applying    which entries are being applied, to report a crash loop
+//! diverged    why the node must not start, if it has diverged from its cluster
 //! hearth.sock the command line's way to the running node
 //! ```
 //!

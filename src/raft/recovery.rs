@@ -4,6 +4,12 @@
 //! The new cluster gets a new id, so old nodes that come back are refused and cannot vote in it.
 //! Entries that only the lost nodes had are gone. So the operator should choose the survivor whose
 //! log ends last.
+//!
+//! The submodules hold the other offline tools: listing log entries, and skipping one.
+
+mod entries;
+mod rewind;
+mod skip;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,6 +21,7 @@ use uuid::Uuid;
 
 use super::codec;
 use super::data_dir::{DataDir, OpenError};
+use super::divergence;
 use super::identity::Identity;
 use super::log_store::{META_IDENTITY, META_RECOVERED};
 use super::storage::{Engine, Op, Order, Space};
@@ -31,6 +38,8 @@ pub struct StoppedNode {
     members: Membership,
     /// An earlier recovery changed the log but not yet the identity file.
     is_half_recovered: bool,
+    /// That recovery was skipping this entry.
+    unfinished_skip: Option<u64>,
 }
 
 impl StoppedNode {
@@ -46,12 +55,15 @@ impl StoppedNode {
     /// [`StoppedNode::open`] with another log engine.
     pub(super) fn open_with(dir: &Path, engine: &Engine) -> Result<Self, OpenError> {
         let identity_gone = || OpenError::IdentityGone(dir.to_owned());
-        let mut is_half_recovered = false;
+        let (mut is_half_recovered, mut unfinished_skip) = (false, None);
         let data = DataDir::open_as(dir, engine, |saved, log| {
             let (saved, in_log) = saved
                 .zip(log.identity.as_deref())
                 .ok_or_else(identity_gone)?;
             is_half_recovered = log.old_identity.as_ref() == Some(&saved.fingerprint());
+            unfinished_skip = log
+                .skipped
+                .filter(|index| skip::identity_after_skip(&saved, *index).fingerprint() == in_log);
             let identity = if is_half_recovered {
                 saved.in_cluster_of(in_log)
             } else {
@@ -60,7 +72,8 @@ impl StoppedNode {
             identity.ok_or_else(identity_gone)
         })?;
         let members = newest_membership(&data).map_err(|error| OpenError::disk(dir, error))?;
-        if is_half_recovered && !members.voter_ids().eq([data.identity.node_id]) {
+        let is_only_voter = members.voter_ids().eq([data.identity.node_id]);
+        if is_half_recovered && unfinished_skip.is_none() && !is_only_voter {
             return Err(identity_gone());
         }
         Ok(Self {
@@ -68,7 +81,18 @@ impl StoppedNode {
             data,
             members,
             is_half_recovered,
+            unfinished_skip,
         })
+    }
+
+    /// The error for starting one repair while another is half done.
+    fn unfinished(&self) -> OpenError {
+        match self.unfinished_skip {
+            Some(index) => OpenError::NotRecovered(format!(
+                "skipping entry {index} was interrupted: run `hearth recover --skip-entry {index} --yes` again"
+            )),
+            None => OpenError::HalfRecovered(self.dir.clone()),
+        }
     }
 
     pub fn identity(&self) -> &Identity {
@@ -112,6 +136,7 @@ impl StoppedNode {
         let changed = self.change_log().await;
         self.data.writer.stop().await.map_err(disk)?;
         let identity = changed?;
+        divergence::clear(&self.dir).map_err(disk)?;
         identity.write(&self.dir).map_err(disk)?;
         Ok(identity.cluster_id)
     }
@@ -119,6 +144,9 @@ impl StoppedNode {
     /// Writes the new membership and the new identity to the log, in one batch.
     async fn change_log(&self) -> Result<Identity, OpenError> {
         let identity = self.identity();
+        if self.unfinished_skip.is_some() {
+            return Err(self.unfinished());
+        }
         if self.is_half_recovered {
             return Ok(identity.clone());
         }

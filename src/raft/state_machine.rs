@@ -17,6 +17,7 @@ use openraft::{EntryPayload, Snapshot};
 use tokio::sync::watch;
 
 use super::compaction::{LogGrowth, LogSize};
+use super::crash_loop::ApplyTracker;
 use super::given_up::GivenUp;
 use super::index::ArchiveIndex;
 use super::ledgers::{Ledgers, StagedWrites};
@@ -32,6 +33,10 @@ use crate::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 
 /// The most entries that are applied before readers see them.
 const MAX_BATCH: u64 = 1024;
+
+/// A tracked batch with more ledger bytes counts as applied only once they are written, because
+/// writing them may be what exhausts the memory.
+const LARGE_LEDGER_WRITE: usize = 16 * 1024 * 1024;
 
 /// What the state machine works with. Clones share it.
 pub struct Dependencies<R> {
@@ -77,6 +82,7 @@ pub struct StateMachine<R> {
     deps: Dependencies<R>,
     /// The last applied entry and the membership as of then.
     applied: SnapshotMeta,
+    tracker: Arc<ApplyTracker>,
 }
 
 type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
@@ -97,7 +103,13 @@ impl<R: Replica> StateMachine<R> {
         Self {
             deps,
             applied: SnapshotMeta::default(),
+            tracker: Arc::default(),
         }
+    }
+
+    /// Records what is being applied, so that a crash can be traced to its entry.
+    pub fn with_tracker(self, tracker: Arc<ApplyTracker>) -> Self {
+        Self { tracker, ..self }
     }
 
     /// Restores the state from the newest snapshot and the committed log after it.
@@ -135,19 +147,29 @@ impl<R: Replica> StateMachine<R> {
         batch.responders.extend(responder);
     }
 
+    /// Whether the batch may take the entry that follows it.
+    fn can_grow(&self, batch: &EntryBatch) -> bool {
+        let is_suspect = |index| self.tracker.is_suspect(index);
+        let last = batch.last.map_or(0, |id| id.index);
+        batch.size.entries < MAX_BATCH && !is_suspect(last) && !is_suspect(last + 1)
+    }
+
     async fn apply_batch(&self, batch: EntryBatch) -> io::Result<()> {
         let Some(last) = batch.last else {
             return Ok(());
         };
         let since = Instant::now();
+        let first = (last.index + 1).saturating_sub(batch.size.entries);
+        let is_tracked = self.tracker.begin(first, last.index);
         let completion = BatchCompletion {
             ledgers: self.deps.ledgers.clone(),
             progress: self.deps.progress.clone(),
             last: last.index,
             ledger_writes: StagedWrites::default(),
+            ledger_bytes: 0,
             responders: batch.responders,
         };
-        let ledger_writes = self
+        let (ledger_writes, ledger_bytes) = self
             .deps
             .replica
             .apply_batch(batch.proposals, last.index, completion)
@@ -155,10 +177,16 @@ impl<R: Replica> StateMachine<R> {
             .map_err(stop)?;
         APPLY_TIME.took(since.elapsed());
         APPLY_ENTRIES.record(batch.size.entries);
-        self.deps
-            .ledgers
-            .queue(&self.deps.writer, ledger_writes)
-            .await?;
+        let writer = &self.deps.writer;
+        let mut written = self.deps.ledgers.queue(writer, ledger_writes).await;
+        if is_tracked {
+            if written.is_ok() && ledger_bytes > LARGE_LEDGER_WRITE {
+                written = writer.barrier().await;
+            }
+            // Also after a disk error, which is not the fault of an entry.
+            self.tracker.finish();
+        }
+        written?;
         self.deps.note_ledgers();
         self.deps.growth.applied(batch.size, last.index);
         Ok(())
@@ -172,23 +200,26 @@ struct BatchCompletion {
     progress: Progress,
     last: u64,
     ledger_writes: StagedWrites,
+    ledger_bytes: usize,
     responders: Vec<Responder>,
 }
 
 impl BatchObserver for BatchCompletion {
-    type Rest = StagedWrites;
+    type Rest = (StagedWrites, usize);
 
     fn applied(&mut self, applied: Vec<Applied>) {
         let puts = applied.into_iter().flat_map(|applied| applied.ledger);
-        self.ledger_writes = self.ledgers.stage(puts.collect());
+        let puts: Vec<_> = puts.collect();
+        self.ledger_bytes = puts.iter().map(|put| put.value.len()).sum();
+        self.ledger_writes = self.ledgers.stage(puts);
     }
 
-    fn published(self) -> StagedWrites {
+    fn published(self) -> Self::Rest {
         self.progress.reached(self.last);
         for responder in self.responders {
             responder.send(());
         }
-        self.ledger_writes
+        (self.ledger_writes, self.ledger_bytes)
     }
 }
 
@@ -211,7 +242,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
         while let Some(first) = entries.try_next().await? {
             let mut batch = EntryBatch::default();
             self.add(&mut batch, first);
-            while batch.size.entries < MAX_BATCH {
+            while self.can_grow(&batch) {
                 // Takes only entries that are there already: an answer must not wait for the next
                 // one.
                 let Some(Some(next)) = entries.try_next().now_or_never().transpose()? else {

@@ -84,6 +84,7 @@ mod refusal;
 mod replicated_state;
 pub mod requests;
 pub mod rights;
+mod summary;
 mod transaction;
 
 #[cfg(test)]

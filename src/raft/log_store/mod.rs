@@ -26,7 +26,7 @@ pub use self::entry_cache::CacheLimits;
 use self::entry_cache::EntryCache;
 use self::purger::Purger;
 use self::recover::{META_COMMITTED, META_PURGED, META_VOTE};
-pub use self::recover::{META_IDENTITY, META_RECOVERED, RecoveredLog};
+pub use self::recover::{META_IDENTITY, META_RECOVERED, META_SKIPPED, RecoveredLog};
 
 /// The log of this node. Clones are handles to the same log.
 #[derive(Clone)]
@@ -78,6 +78,17 @@ impl LogStore {
         Ok(Self {
             shared: Arc::new(shared),
         })
+    }
+
+    /// The newest committed entry, which the log of this leader must contain. `None` for a leader
+    /// that has been deposed: it may lack entries that were committed since.
+    pub fn required_of(&self, leader: &Vote) -> Option<LogId> {
+        let log = self.log();
+        let committed = log.committed.max(log.purged)?;
+        let is_current = log
+            .vote
+            .is_some_and(|own| leader.leader_id >= own.leader_id);
+        (is_current && leader.leader_id >= committed.leader_id).then_some(committed)
     }
 
     fn log(&self) -> RwLockReadGuard<'_, Log> {
@@ -241,6 +252,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     /// Durable when it returns. A snapshot may be installed next, and its file is not synced
     /// together with the log. A crash in between must not bring the old entries back.
+    ///
+    /// openraft never passes a committed entry here; `divergence` detects a conflict with those.
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> io::Result<()> {
         let removed = self.log_mut().truncate(last_log_id);
         if removed.is_empty() {

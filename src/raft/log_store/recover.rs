@@ -23,6 +23,8 @@ pub(super) const META_PURGED: u64 = 3;
 pub const META_IDENTITY: u64 = 4;
 /// The identity that the node had before `hearth recover`.
 pub const META_RECOVERED: u64 = 5;
+/// The index of the last entry that `hearth recover` has skipped.
+pub const META_SKIPPED: u64 = 6;
 
 /// The size of a [`LogPart`].
 const PART_BYTES: u64 = 1024 * 1024;
@@ -41,6 +43,8 @@ pub struct RecoveredLog {
     pub identity: Option<Bytes>,
     /// The value of [`META_RECOVERED`].
     pub old_identity: Option<Bytes>,
+    /// The value of [`META_SKIPPED`].
+    pub skipped: Option<u64>,
 }
 
 impl RecoveredLog {
@@ -70,18 +74,27 @@ impl RecoveredLog {
         };
         let parts = log.load(engine)?;
         let oldest = engine.range(Space::Log, 0..first, Order::Ascending, 1)?;
+        let skipped = get(META_SKIPPED)?
+            .map(|bytes| <[u8; 8]>::try_from(&bytes[..]).map_err(damaged))
+            .transpose()?;
         Ok(Self {
             log,
             parts,
             not_deleted: oldest.first().map_or(first, |(key, _)| *key)..first,
             identity: get(META_IDENTITY)?,
             old_identity: get(META_RECOVERED)?,
+            skipped: skipped.map(u64::from_be_bytes),
         })
     }
 
     /// The index up to which the log is purged.
     pub fn purged(&self) -> Option<u64> {
         self.log.purged.map(|id| id.index)
+    }
+
+    /// The last entry that is known to be committed.
+    pub fn committed(&self) -> Option<LogId> {
+        self.log.committed
     }
 
     /// The last entry.

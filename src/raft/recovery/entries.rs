@@ -1,0 +1,65 @@
+//! Reads the log of a stopped node without applying it.
+
+use std::io;
+use std::ops::Range;
+
+use super::StoppedNode;
+use crate::raft::codec;
+use crate::raft::crash_loop::Crash;
+use crate::raft::data_dir::OpenError;
+use crate::raft::entry_info::EntryInfo;
+use crate::raft::storage::{Order, Space};
+use crate::raft::types::Entry;
+
+/// How many entries are in memory at a time. One can have many megabytes.
+const STEP: usize = 16;
+
+impl StoppedNode {
+    /// The indexes of the entries in the log. Older ones are only in the snapshot.
+    pub fn log_indexes(&self) -> Range<u64> {
+        let log = &self.data.log;
+        log.purged().map_or(0, |index| index + 1)..log.last().map_or(0, |id| id.index + 1)
+    }
+
+    /// The last index that this node knows to be committed.
+    pub fn committed(&self) -> Option<u64> {
+        let known = [self.data.log.committed(), super::snapshot_end(&self.data)];
+        known.into_iter().flatten().map(|id| id.index).max()
+    }
+
+    /// Where the last run ended, if it crashed while applying entries.
+    pub fn last_crash(&self) -> Option<Crash> {
+        Crash::read(&self.dir)
+    }
+
+    /// Describes those of the entries that are in the log. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed, or the log is damaged.
+    pub fn describe(&self, indexes: Range<u64>) -> Result<Vec<EntryInfo>, OpenError> {
+        let mut described = Vec::new();
+        self.each_entry(indexes, |entry| {
+            described.push(EntryInfo::of(&entry));
+            Ok(())
+        })
+        .map_err(|error| OpenError::disk(&self.dir, error))?;
+        Ok(described)
+    }
+
+    pub(super) fn each_entry(
+        &self,
+        indexes: Range<u64>,
+        mut visit: impl FnMut(Entry) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let (reader, mut next) = (&self.data.reader, self.log_indexes().start);
+        next = next.max(indexes.start);
+        while next < indexes.end {
+            let records = reader.range(Space::Log, next..indexes.end, Order::Ascending, STEP)?;
+            next = records.last().map_or(indexes.end, |(index, _)| index + 1);
+            for (index, bytes) in records {
+                visit(codec::decode_entry(index, &bytes)?)?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,125 @@
+//! Takes the ledgers of a stopped node back to just before a log entry.
+//!
+//! A node may have written ledger records for an entry that is now skipped, and for later ones.
+//! Replaying the log without the entry numbers those records differently, so they are deleted
+//! first. Records that the node has deleted cannot be brought back.
+
+use std::io;
+use std::ops::Range;
+
+use openraft::EntryPayload;
+
+use super::{STEP, StoppedNode, snapshot_end};
+use crate::raft::storage::{Op, Order, Space, damaged};
+use crate::raft::types::LogId;
+use crate::state::{Ledger, LogEntry, State};
+
+const LEDGERS: [(Ledger, Space); 4] = [
+    (Ledger::Audit, Space::Audit),
+    (Ledger::Archive, Space::Archive),
+    (Ledger::Payloads, Space::Payloads),
+    (Ledger::Changes, Space::Changes),
+];
+
+impl StoppedNode {
+    /// The deletions that remove every record written from the entry at `index` on. `None` if the
+    /// node lacks records that the state needs when the `skipped` entries are left out.
+    pub(super) fn rewind_ledgers(
+        &self,
+        index: u64,
+        skipped: &[LogId],
+    ) -> io::Result<Option<Vec<Op>>> {
+        let snapshot = self.snapshot_state()?;
+        let mut state = snapshot.clone();
+        let first = snapshot_end(&self.data).map_or(0, |id| id.index + 1);
+        self.replay(&mut state, first..index, skipped)?;
+        let mut deletions = Vec::new();
+        for (ledger, space) in LEDGERS {
+            let end = state.ledger_keys(ledger).end;
+            let reader = &self.data.reader;
+            if let Some((last, _)) = reader
+                .range(space, end..u64::MAX, Order::Descending, 1)?
+                .pop()
+            {
+                let keys = end..last + 1;
+                deletions.push(Op::DeleteRange { space, keys });
+            }
+        }
+        if self.has_records(&state, &snapshot)? {
+            return Ok(Some(deletions));
+        }
+        // Later entries may have deleted them, and then do so on every node.
+        let end = self.committed().map_or(0, |index| index + 1);
+        self.replay(&mut state, index..end, skipped)?;
+        Ok(self.has_records(&state, &snapshot)?.then_some(deletions))
+    }
+
+    fn snapshot_state(&self) -> io::Result<State> {
+        let mut state = State::default();
+        if let Some(snapshot) = self.data.snapshots.newest() {
+            for record in snapshot.file.records()? {
+                let (collection, bytes) = record?;
+                state.restore(collection, &bytes).map_err(damaged)?;
+            }
+        }
+        Ok(state)
+    }
+
+    fn replay(&self, state: &mut State, indexes: Range<u64>, skipped: &[LogId]) -> io::Result<()> {
+        self.each_entry(indexes, |entry| {
+            if let EntryPayload::Normal(payload) = &entry.payload
+                && !skipped.contains(&entry.log_id)
+            {
+                let index = entry.log_id.index;
+                let decoded = LogEntry::decode(&payload.0).map_err(|error| {
+                    io::Error::other(format!("entry {index} cannot be read: {error}"))
+                })?;
+                state.apply(index, decoded);
+            }
+            Ok(())
+        })
+    }
+
+    /// Whether the disk has every record that `state` refers to and that replaying the log from the
+    /// snapshot does not write again.
+    fn has_records(&self, state: &State, snapshot: &State) -> io::Result<bool> {
+        for (ledger, space) in LEDGERS {
+            let needed = state.ledger_keys(ledger);
+            let keys = needed.start..needed.end.min(snapshot.ledger_keys(ledger).end);
+            let is_complete = match ledger {
+                // Only payloads that the snapshot does not refer to are ever deleted.
+                Ledger::Payloads => true,
+                Ledger::Archive => self.has_messages(state, keys)?,
+                // The new cluster id invalidates all feed cursors, as after a restore, where the
+                // older records are missing too.
+                Ledger::Changes => true,
+                // Audit entries expire oldest first.
+                Ledger::Audit => {
+                    keys.is_empty() || self.data.reader.get(space, keys.start)?.is_some()
+                }
+            };
+            if !is_complete {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn has_messages(&self, state: &State, keys: Range<u64>) -> io::Result<bool> {
+        let (reader, erased) = (&self.data.reader, &state.messages.erased);
+        let mut next = erased.next_kept(keys.start);
+        while next < keys.end {
+            let found = reader.range(Space::Archive, next..keys.end, Order::Ascending, STEP)?;
+            if found.is_empty() {
+                return Ok(false);
+            }
+            for (key, _) in found {
+                if key > next {
+                    return Ok(false);
+                }
+                next = erased.next_kept(key + 1);
+            }
+        }
+        Ok(true)
+    }
+}
