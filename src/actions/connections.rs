@@ -16,9 +16,6 @@ use crate::state::{Command, Reply};
 
 use super::{Service, ServiceError, properties};
 
-/// Property: how often an old session keeps its resource against a new one; -1 is always.
-const CONFLICT_LIMIT: &str = "xmpp.session.conflict-limit";
-
 /// How long the node of an old session may take to end it,
 const REPLACE_TIME: Duration = Duration::from_millis(500);
 /// and how often this node looks whether it has.
@@ -55,7 +52,7 @@ impl Service {
         connection: &Connection,
     ) -> Result<u64, ServiceError> {
         let state = self.local();
-        let keeps_old = properties::number(&state, CONFLICT_LIMIT) == Some(-1);
+        let keeps_old = properties::CONFLICT_LIMIT.get(&state) == -1;
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }

@@ -23,14 +23,8 @@ use crate::config::Hashing;
 use crate::state::State;
 use crate::state::rights::Rights;
 
+use super::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
 use super::{Service, ServiceError};
-
-/// The property with the shared secret.
-pub const SECRET: &str = "plugin.restapi.secret";
-/// The property that switches the API on.
-pub const ENABLED: &str = "plugin.restapi.enabled";
-/// The property with the addresses that may call. If it is empty, all may.
-pub const ALLOWED_IPS: &str = "plugin.restapi.allowedIPs";
 
 type Digest = [u8; 32];
 
@@ -189,19 +183,18 @@ impl Service {
 
     /// Whether a client with this address may call at all.
     pub fn allows_address(&self, state: &State, address: IpAddr) -> bool {
-        let allowed = state.properties.value(ALLOWED_IPS).unwrap_or_default();
+        let allowed = API_ALLOWED_IPS.get(state).as_str();
         AddressList::parse(allowed).allows(address)
     }
 
     /// Whether the API is switched on. Every value but `true` means that it is off.
     pub fn api_enabled(&self, state: &State) -> bool {
-        let enabled = state.properties.value(ENABLED);
-        enabled.is_some_and(|value| value.eq_ignore_ascii_case("true"))
+        API_ENABLED.get(state)
     }
 
     /// Whether this is the shared secret. An empty text never is.
     pub fn verify_secret(&self, state: &State, offered: &str) -> bool {
-        let secret = state.properties.value(SECRET);
+        let secret = API_SECRET.get(state);
         secret.is_some_and(|secret| Secret::new(secret).matches(offered))
     }
 }

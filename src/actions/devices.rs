@@ -19,7 +19,7 @@ use crate::state::devices::{
 use crate::state::sessions::Session;
 use crate::state::{Command, State};
 
-use super::properties::{number, registry::TOKEN_DAYS};
+use super::properties::TOKEN_DAYS;
 use super::{AuditText, Caller, Service, ServiceError};
 
 const HOUR: i64 = 60 * 60 * 1000;
@@ -32,7 +32,7 @@ impl Service {
     /// For how many milliseconds a new token counts; `None` if clients get none.
     pub fn token_lifetime(&self) -> Option<i64> {
         let state = self.local();
-        let days = number(&state, TOKEN_DAYS).filter(|days| *days > 0);
+        let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
         days.filter(|_| state.nodes.format() >= 2)
             .map(|days| days * DAY)
     }

@@ -109,9 +109,11 @@ pub enum Invalid {
     /// What an API key cannot be. The text is the rule.
     #[error("{0}")]
     Key(&'static str),
-    /// The value of a property, and what it has to be.
-    #[error("{0:?} is not {1}")]
-    Setting(String, &'static str),
+    /// The key of a system property, and a description of its valid values.
+    #[error("the value of {0} must be {1}")]
+    Setting(&'static str, String),
+    #[error("xmpp.domain is read-only, because all stored addresses belong to {0}")]
+    ReadOnlyDomain(String),
     #[error("not a subscription: {0}")]
     Subscription(i64),
     /// What a webhook cannot be. The text is the rule.

@@ -1,12 +1,12 @@
 //! What the server tells people by itself: the message of the day whenever they log in, and a welcome
 //! to new accounts (XEP-0133 §4.24 to §4.28). COMPAT(openfire): the properties are those of its plugins.
 
-use super::properties::{given, is_true};
+use super::properties::types::{Flag, Text};
+use super::properties::{
+    MOTD_ENABLED, MOTD_MESSAGE, MOTD_SUBJECT, Property, WELCOME_ENABLED, WELCOME_MESSAGE,
+};
 use super::{Caller, Service, ServiceError};
 use crate::state::State;
-use crate::state::properties::{WELCOME, WELCOME_ENABLED};
-
-const TITLE: &str = "plugin.motd.subject";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Greeting {
@@ -16,23 +16,29 @@ pub enum Greeting {
 
 impl Greeting {
     /// The properties that switch it on, and that have its text.
-    fn keys(self) -> [&'static str; 2] {
+    fn properties(self) -> (&'static Property<Flag>, &'static Property<Text>) {
         match self {
-            Self::OfTheDay => ["plugin.motd.enabled", "plugin.motd.message"],
-            Self::Welcome => [WELCOME_ENABLED, WELCOME],
+            Self::OfTheDay => (&MOTD_ENABLED, &MOTD_MESSAGE),
+            Self::Welcome => (&WELCOME_ENABLED, &WELCOME_MESSAGE),
         }
+    }
+
+    fn keys(self) -> [&'static str; 2] {
+        let (enabled, message) = self.properties();
+        [enabled.key, message.key]
     }
 
     /// Its text, if it is on.
     pub fn text(self, state: &State) -> Option<String> {
-        let [switch, text] = self.keys();
-        given(state, text).filter(|_| is_true(state, switch))
+        let (enabled, message) = self.properties();
+        let text = message.get(state).filter(|_| enabled.get(state));
+        text.map(str::to_owned)
     }
 }
 
 /// The subject of the message of the day.
 pub fn title(state: &State) -> Option<String> {
-    given(state, TITLE)
+    MOTD_SUBJECT.get(state).map(str::to_owned)
 }
 
 impl Service {

@@ -13,14 +13,9 @@ use crate::base::secrets::{Credential, ScramHash, Secret, Verifier};
 use crate::state::users::{Command as Users, Strengthening, User};
 use crate::state::{Command, State};
 
+use super::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use super::{Service, ServiceError};
 
-/// Property: `always` offers SCRAM-SHA-256 also to clients that do not name their account, although
-/// some accounts have no keys for it. Otherwise they get it once every account has them.
-const SHA_256: &str = "sasl.scram-sha-256";
-/// Property: `false` offers no mechanisms that are bound to the TLS connection. They fail where a
-/// proxy ends TLS and opens its own to the node.
-const CHANNEL_BINDING: &str = "sasl.channel-binding";
 /// How long a login may take longer because its account gets better keys.
 const PATIENCE: Duration = Duration::from_secs(2);
 
@@ -48,9 +43,7 @@ impl Service {
             return Vec::new();
         }
         let keys = name.map(|name| self.keys(&state, name));
-        let setting = state.properties.value(SHA_256).unwrap_or_default();
-        let is_for_all =
-            state.users.without_sha256() == 0 || setting.eq_ignore_ascii_case("always");
+        let is_for_all = state.users.without_sha256() == 0 || SCRAM_SHA_256_ALWAYS.get(&state);
         let can_use = |hash: &ScramHash| match &keys {
             Some(keys) => keys.has(*hash),
             None => *hash == ScramHash::Sha1 || is_for_all,
@@ -61,9 +54,7 @@ impl Service {
 
     /// Whether logins can be bound to their TLS connection.
     pub fn binds_channels(&self) -> bool {
-        let state = self.local();
-        let setting = state.properties.value(CHANNEL_BINDING);
-        setting.is_none_or(|value| value.eq_ignore_ascii_case("true"))
+        CHANNEL_BINDING.get(&self.local())
     }
 
     /// The credential of an account for a SCRAM mechanism. If there is none, it gets one that no

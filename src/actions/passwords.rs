@@ -2,15 +2,13 @@
 
 use crate::base::secrets::Secret;
 
-use super::properties::number;
-use super::properties::registry::LEAST_PASSWORD;
+use super::properties::PASSWORD_MIN_LENGTH;
 use super::{Invalid, Service};
 
 impl Service {
     /// How many characters a new password must have.
     pub fn least_password(&self) -> usize {
-        let least = number(&self.local(), LEAST_PASSWORD);
-        least.and_then(|least| least.try_into().ok()).unwrap_or(1)
+        PASSWORD_MIN_LENGTH.get(&self.local()).into()
     }
 }
 

@@ -14,12 +14,8 @@ use crate::base::jid::Localpart;
 use crate::base::secrets::ScramHash;
 use crate::state::State;
 
-use super::properties::given;
+use super::properties::{RELAY_SECRET, RELAY_SERVERS};
 
-/// Property: their addresses (RFC 7064, RFC 7065), with commas between them.
-pub const SERVERS: &str = "xmpp.relay.servers";
-/// Property: the secret for those with TURN.
-const SECRET: &str = "xmpp.relay.secret";
 /// How long a login is valid at least. A call ends with it.
 const VALID: Duration = Duration::from_secs(24 * 3600);
 /// Logins end on the hour, so a client that asks again soon gets the same one.
@@ -52,9 +48,9 @@ pub struct Login {
 
 /// All relays that clients are told of. Without a secret there are none that need a login.
 pub fn relays(state: &State) -> Vec<Relay> {
-    let servers = given(state, SERVERS).unwrap_or_default();
-    let has_secret = given(state, SECRET).is_some();
-    let relays = servers.split(',').filter_map(parse);
+    let servers = RELAY_SERVERS.get(state);
+    let has_secret = RELAY_SECRET.get(state).is_some();
+    let relays = servers.iter().filter_map(parse);
     relays
         .filter(|relay| has_secret || !relay.needs_login)
         .collect()
@@ -62,7 +58,7 @@ pub fn relays(state: &State) -> Vec<Relay> {
 
 /// The login of a user for all relays.
 pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<Login> {
-    let secret = given(state, SECRET)?;
+    let secret = RELAY_SECRET.get(state)?;
     let expires = now.later(VALID).millis();
     let expires = Timestamp(expires - expires.rem_euclid(HOUR) + HOUR);
     let username = format!("{}:{user}", expires.seconds());
@@ -160,10 +156,10 @@ mod tests {
             state.properties.restore(&record).unwrap();
             state.clone()
         };
-        let open = set(SERVERS, "stun:a.org,turn:a.org");
+        let open = set(RELAY_SERVERS.key, "stun:a.org,turn:a.org");
         assert_eq!(relays(&open).len(), 1, "nobody could use the other one");
         assert!(login(&open, &ann, Timestamp(0)).is_none());
-        let state = set(SECRET, "north");
+        let state = set(RELAY_SECRET.key, "north");
         assert_eq!(relays(&state).len(), 2);
         let login = login(&state, &ann, Timestamp(1_433_895_918_506)).unwrap();
         assert_eq!(login.username, "1433984400:ann");

@@ -4,14 +4,13 @@ use crate::base::jid::Domain;
 use crate::state::services::{Command as Chat, MucService, domain_of, label};
 use crate::state::{Command, State};
 
+use super::properties::API_CREATE_SERVICES;
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 /// The name of the service that every new cluster has.
 pub const DEFAULT: &str = "conference";
 /// The longest description, in characters.
 pub const DESCRIPTION_MAX: usize = 1_000;
-/// The property that says whether a new room creates its missing service. Only `false` forbids it.
-const CREATE_MISSING: &str = "plugin.restapi.muc.create-missing-services.enabled";
 
 /// Creates the default service in a new cluster.
 pub fn seed(server: &Domain) -> Option<Command> {
@@ -26,8 +25,7 @@ pub fn seed(server: &Domain) -> Option<Command> {
 
 /// Whether a new room creates its service if that is missing.
 pub(super) fn creates_missing(state: &State) -> bool {
-    let value = state.properties.value(CREATE_MISSING);
-    !value.is_some_and(|value| value.eq_ignore_ascii_case("false"))
+    API_CREATE_SERVICES.get(state)
 }
 
 impl Service {

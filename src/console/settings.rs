@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use crate::actions::properties::registry::{Kind, REGISTRY, Registered};
-use crate::actions::properties::{is_masked, keys, shown, shown_as_stored};
+use crate::actions::properties::{invalid_values, is_masked, keys, shown, shown_as_stored};
 use crate::base::scopes::Area;
 use crate::state::{Item, is_guarded_property};
 
@@ -75,13 +75,22 @@ fn row(call: &Call, key: &str) -> Markup {
             td {
                 a.mono href=(link("setting", &[("key", key)])) { (key) }
                 @if let Some(known) = known { br; span.quiet { (known.meaning) } }
+                (invalid_notice(call, key))
             }
             (call.cell(&id("value", key), "mono", html! {
                 @if is_set { b { (value) } } @else { span.quiet { (value) } }
             }))
-            td.mono.quiet.less { (known.and_then(|known| known.default).unwrap_or_default()) }
+            td.mono.quiet.less { (known.and_then(|known| known.default.as_deref()).unwrap_or_default()) }
         }
     }
+}
+
+/// Points out an invalid value that an earlier release stored.
+fn invalid_notice(call: &Call, key: &str) -> Markup {
+    let is_stored = call.state.properties.get(key).is_some();
+    let invalid =
+        is_stored.then(|| invalid_values(&call.state).find(|(invalid, _)| *invalid == key));
+    html! { @if let Some((_, error)) = invalid.flatten() { p.bad { "Invalid: " (error.to_string()) "." } } }
 }
 
 /// One setting, or a new one.
@@ -100,6 +109,7 @@ pub async fn one(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { @if is_new { "New setting" } @else { (key) } }
         @if let Some(known) = known { (meaning(known)) }
+        (invalid_notice(call, key))
         @if !may_change {
             p { @if is_hidden { "Its value is secret." } @else { "Its value is “" (value) "”." } }
         } @else { form.form method="post" action="setting" {
@@ -135,7 +145,7 @@ fn meaning(known: &Registered) -> Markup {
     html! {
         p { (known.meaning) "." }
         dl.facts {
-            div { dt { "Default" } dd.mono { (known.default.unwrap_or("none")) } }
+            div { dt { "Default" } dd.mono { (known.default.as_deref().unwrap_or("none")) } }
             div { dt { "A change counts" } dd { @if known.dynamic { "at once" } @else { "after a restart" } } }
         }
     }

@@ -7,11 +7,10 @@ use std::net::Ipv4Addr;
 use tokio::time::sleep;
 
 use super::{StartError, TELLING};
-use crate::actions::credentials::{ALLOWED_IPS, ENABLED, SECRET};
+use crate::actions::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET};
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::secrets::Secret;
 use crate::raft;
-use crate::rest::server::auth::HTTP_AUTH;
 
 /// The name and the way in, for the audit log. No account can have such a name.
 const OPERATOR: &str = "the operator";
@@ -52,12 +51,14 @@ async fn open(hearth: &Service, secret: Option<&Secret>) -> Result<(), ServiceEr
     hearth.parts.cluster.group().lease().acquired().await;
     if let Some(secret) = secret {
         hearth
-            .set_property(&caller, SECRET, secret.expose().to_owned())
+            .set_property(&caller, API_SECRET.key, secret.expose().to_owned())
             .await?;
     }
     hearth
-        .set_property(&caller, ENABLED, "true".to_owned())
+        .set_property(&caller, API_ENABLED.key, "true".to_owned())
         .await?;
-    hearth.delete_property(&caller, HTTP_AUTH, true).await?;
-    hearth.delete_property(&caller, ALLOWED_IPS, true).await
+    hearth.delete_property(&caller, API_AUTH.key, true).await?;
+    hearth
+        .delete_property(&caller, API_ALLOWED_IPS.key, true)
+        .await
 }

@@ -24,10 +24,6 @@ pub async fn take(call: Call) -> Result<Answer> {
     Ok(Answer::json(StatusCode::OK, &done))
 }
 
-fn is_true(call: &Call, name: &str) -> bool {
-    call.query.get(name) == Some("true")
-}
-
 fn import(call: &Call) -> Result<Import> {
     let text = |name| call.query.get(name).unwrap_or_default();
     let id = HEXLOWER_PERMISSIVE.decode(text("id").as_bytes()).ok();
@@ -40,7 +36,7 @@ fn import(call: &Call) -> Result<Import> {
     let before = before.ok_or_else(|| ApiError::illegal("before is a number", text("before")))?;
     Ok(Import {
         id,
-        replaces: is_true(call, "replace"),
+        replaces: call.query.flag("replace"),
         before,
     })
 }

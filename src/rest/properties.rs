@@ -102,8 +102,9 @@ pub async fn update(call: Call) -> Result<Answer> {
 /// `DELETE /system/properties/{propertyKey}`
 pub async fn delete(call: Call) -> Result<Answer> {
     let key = call.param(0);
-    let own = |error: &ServiceError| {
-        matches!(error, ServiceError::Refused(Refusal::PropertyNotFound(_))).then(|| unknown(key))
+    let own = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::PropertyNotFound(_)) => Some(unknown(key)),
+        error => refused(error, key),
     };
     call.service
         .delete_property(&call.caller, key, false)
@@ -148,6 +149,7 @@ fn refused(error: &ServiceError, key: &str) -> Option<ApiError> {
             invalid @ (Invalid::Missing(_)
             | Invalid::TooLong { .. }
             | Invalid::Masked(_)
+            | Invalid::ReadOnlyDomain(_)
             | Invalid::Setting(..)),
         ) => Some(ApiError::illegal(invalid.to_string(), key)),
         ServiceError::Refused(Refusal::TooManyProperties) => Some(ApiError::conflict(

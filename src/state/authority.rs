@@ -27,6 +27,18 @@ const GUARDED: [&str; 5] = [
 /// The same from format 2 on. Whoever names the directory gets everybody's password.
 const GUARDED_LATER: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
+/// The same from format 3 on: authentication, self-registration, audit log retention, and the lists
+/// that grant administrative rights in a service.
+const GUARDED_SINCE_3: [&str; 7] = [
+    "sasl",
+    "user.credentials",
+    "register.inband",
+    "register.password",
+    "securityAudit",
+    "xmpp.muc.sysadmin",
+    "xmpp.pubsub.sysadmin",
+];
+
 /// On whose behalf a command is proposed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Authority {
@@ -217,7 +229,8 @@ fn is_guarded(command: &Command, format: u8) -> bool {
 
 fn guarded(format: u8) -> impl Iterator<Item = &'static str> {
     let later = GUARDED_LATER.into_iter().filter(move |_| format >= 2);
-    GUARDED.into_iter().chain(later)
+    let since_3 = GUARDED_SINCE_3.into_iter().filter(move |_| format >= 3);
+    GUARDED.into_iter().chain(later).chain(since_3)
 }
 
 /// Whether only administrators can change this property.

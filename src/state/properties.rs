@@ -5,6 +5,7 @@
 
 #[cfg(test)]
 pub mod arbitrary;
+pub mod boolean;
 #[cfg(test)]
 mod tests;
 
@@ -141,6 +142,15 @@ impl Properties {
         let is_on = self.value(WELCOME_ENABLED) == Some("true");
         let text = self.value(WELCOME).filter(|_| is_on);
         text.filter(|text| !text.trim().is_empty())
+    }
+
+    /// Formats 1 and 2 send a welcome message only for a lowercase `true`. From format 3 on, other
+    /// spellings are stored as that one.
+    fn normalize_welcome(&mut self) {
+        let value = self.value(WELCOME_ENABLED);
+        if value.is_some_and(|value| value != "true" && boolean::is_true(value)) {
+            self.set(WELCOME_ENABLED.into(), "true".into());
+        }
     }
 
     /// The secret of the cluster that no interface shows or changes. Entity tags, ids of occupants,
@@ -404,6 +414,9 @@ impl Collection for Properties {
         let list = self.value(ADMINS).map(str::to_owned);
         let group = self.value(ADMIN_GROUP).map(str::to_owned);
         let mut output = self.carry_out(cx, command)?;
+        if cx.format >= 3 {
+            self.normalize_welcome();
+        }
         if self.value(ADMINS) != list.as_deref() {
             let before = appointed(list.as_deref(), &cx.domain);
             let before = before.chain(self.group.iter().cloned()).collect();
@@ -424,7 +437,10 @@ impl Collection for Properties {
         match effect {
             Effect::UserDeleted(name) => self.rename_admin(&jid(name), None),
             Effect::UserRenamed { from, to } => self.rename_admin(&jid(from), Some(&jid(to))),
-            Effect::FormatRaised(_) => {
+            Effect::FormatRaised(format) => {
+                if format >= 3 {
+                    self.normalize_welcome();
+                }
                 if let Some(Stored { value, .. }) = self.stored.remove(CLUSTER_KEY) {
                     self.take_key(CLUSTER_KEY, &value);
                 }

@@ -16,12 +16,6 @@ use crate::actions::properties;
 use crate::base::jid::Jid;
 use crate::state::State;
 
-/// Property: whether clients are offered this.
-const ENABLED: &str = "xmpp.client.csi.enabled";
-/// Property: how many stanzas wait at most,
-const CAPACITY: &str = "xmpp.client.csi.delay.queue.capacity";
-/// and for how many milliseconds.
-const LONGEST: &str = "xmpp.client.csi.delay.max-duration";
 /// More stanzas never wait, whatever the property says,
 const STANZAS_MAX: usize = 1000;
 /// and no more bytes.
@@ -29,7 +23,7 @@ const BYTES_MAX: usize = 512 << 10;
 
 /// What clients are told of it before they bind a resource.
 pub fn feature(state: &State) -> Option<Element> {
-    let is_on = properties::is_true(state, ENABLED);
+    let is_on = properties::CSI_ENABLED.get(state);
     is_on.then(|| Element::new("csi", ns::CLIENT_STATE))
 }
 
@@ -56,11 +50,10 @@ pub struct Held {
 
 impl Held {
     pub fn new(state: &State) -> Self {
-        let number = |key| properties::number(state, key).and_then(|number| number.try_into().ok());
-        let capacity = number(CAPACITY).and_then(|number: u64| number.try_into().ok());
+        let capacity = usize::try_from(properties::CSI_CAPACITY.get(state));
         Self {
-            capacity: capacity.unwrap_or(0).min(STANZAS_MAX),
-            longest: Duration::from_millis(number(LONGEST).unwrap_or(0)),
+            capacity: capacity.unwrap_or(usize::MAX).min(STANZAS_MAX),
+            longest: Duration::from_millis(properties::CSI_MAX_DELAY.get(state).into()),
             due: None,
             stanzas: BTreeMap::new(),
             places: HashMap::new(),

@@ -22,8 +22,6 @@ use crate::base::jid::Localpart;
 use crate::state::State;
 use crate::state::sessions::Activity;
 
-/// Property: how many milliseconds a session sleeps at most. If it is 0, none does.
-const SLEEP: &str = "xmpp.session.detach.timeout";
 /// A session that has just moved sleeps at least so long.
 const LEAST_SLEEP: Duration = Duration::from_secs(5);
 /// How often a session is looked for that moves.
@@ -222,9 +220,7 @@ impl Negotiation<'_> {
 
 /// How long sessions sleep whose clients have lost their connections.
 pub fn sleep_time(state: &State) -> Duration {
-    let time = properties::number(state, SLEEP);
-    let time = time.and_then(|time| time.try_into().ok());
-    Duration::from_millis(time.unwrap_or(0))
+    Duration::from_millis(properties::DETACH_TIMEOUT.get(state))
 }
 
 /// Gives the connection to the session, which may have ended meanwhile.

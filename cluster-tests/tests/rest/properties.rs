@@ -223,7 +223,7 @@ fn the_list_has_the_effective_values_in_order() {
     let (xml, client) = (node.client().xml(), node.client().json());
     client.body("POST", PATH, &json("Zed", "1")).is(201);
     client
-        .body("POST", PATH, &json("xmpp.client.idle", "nonsense"))
+        .body("POST", PATH, &json("update.frequency", "nonsense"))
         .is(201);
     client
         .body("POST", PATH, &json("httpbind.enabled", "yes"))
@@ -244,6 +244,7 @@ fn the_list_has_the_effective_values_in_order() {
     };
     assert_eq!(value("Zed").unwrap(), "1");
     assert_eq!(value("xmpp.client.idle").unwrap(), "360000");
+    assert_eq!(value("update.frequency").unwrap(), "48");
     assert_eq!(value("xmpp.domain").unwrap(), "example.org");
     assert_eq!(value("plugin.restapi.enabled").unwrap(), "true");
     assert!(value("sasl.realm").unwrap().is_null());
@@ -284,8 +285,8 @@ fn the_list_has_the_effective_values_in_order() {
             .contains(&json("xmpp.auth.anonymous", "true"))
     );
     client
-        .get("/system/properties/xmpp.client.idle")
-        .says(&json("xmpp.client.idle", "nonsense"));
+        .get("/system/properties/update.frequency")
+        .says(&json("update.frequency", "nonsense"));
     client
         .delete("/system/properties/xmpp.auth.anonymous")
         .is(200);

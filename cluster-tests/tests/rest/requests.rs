@@ -201,8 +201,8 @@ fn a_changed_password_takes_effect_at_once() {
 fn access_can_be_restored_at_a_start() {
     let dir = tempfile::tempdir().unwrap();
     let mistakes = [
-        ("plugin.restapi.enabled", "flase"),
-        ("plugin.restapi.httpAuth", "Basic"),
+        ("plugin.restapi.enabled", "false"),
+        ("plugin.restapi.httpAuth", "basic"),
         ("plugin.restapi.allowedIPs", "10.0.0.1"),
     ];
     for (key, value) in mistakes {

@@ -6,11 +6,9 @@ use crate::state::audit::{Audit, Command as Audited, Link};
 use crate::state::{Command, Item, Precondition, Tags};
 
 use super::{AuditError, SKEW, chunk, damaged, newest};
-use crate::actions::properties::number;
+use crate::actions::properties::AUDIT_DAYS;
 use crate::actions::{Service, ServiceError};
 
-/// After how many days entries expire. With 0, the default, they stay for ever.
-const DAYS: &str = "securityAudit.daystolive";
 const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
@@ -21,7 +19,7 @@ impl Service {
     pub async fn expire_audit(&self, at: Timestamp) -> Result<(), ServiceError> {
         let _kept = self.parts.backups.keep();
         let state = self.local();
-        let days = number(&state, DAYS).filter(|days| *days > 0);
+        let days = Some(i64::from(AUDIT_DAYS.get(&state))).filter(|days| *days > 0);
         let Some(days) = days else { return Ok(()) };
         let before = at.0.saturating_sub(days.saturating_mul(DAY));
         let (ledger, audit) = (self.parts.ledgers.clone(), state.audit.clone());
@@ -32,7 +30,7 @@ impl Service {
             return Ok(());
         };
         // Somebody may want to keep them from now on.
-        let (key, item) = (self.tag_key(), Item::Property(DAYS.into()));
+        let (key, item) = (self.tag_key(), Item::Property(AUDIT_DAYS.key.into()));
         let unchanged = Precondition {
             matches: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
             none_matches: None,

@@ -3,17 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
-use crate::actions::properties::number;
+use crate::actions::properties::{FEED_DAYS, FEED_ENTRIES};
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::raft::{LedgerReader, Order, Space};
 use crate::state::Command;
 use crate::state::changes::{Changes, Command as Change, Entry, Mark};
 
-/// For how many days changes are kept.
-const DAYS: &str = "hearth.changes.days";
-/// How many entries are kept at most.
-const ENTRIES: &str = "hearth.changes.entries";
 const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
@@ -23,12 +19,11 @@ impl Service {
     /// The ledger cannot be read, or the cluster cannot answer.
     pub async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
         let state = self.local();
-        let limit = |key| number(&state, key).and_then(|limit| u64::try_from(limit).ok());
-        let days = limit(DAYS).and_then(|days| i64::try_from(days).ok());
+        let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
         let before = days.map_or(i64::MIN, |days| {
             at.0.saturating_sub(days.saturating_mul(DAY))
         });
-        let most = limit(ENTRIES).unwrap_or(u64::MAX);
+        let most = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
         let (ledger, changes) = (Arc::clone(&self.parts.ledgers), state.changes.clone());
         let find = move || last_to_expire(&*ledger, &changes, before, most);
         let found = tokio::task::spawn_blocking(find).await;

@@ -3,7 +3,8 @@
 
 use std::sync::Arc;
 
-use crate::actions::credentials::{ENABLED, SECRET, is_admin};
+use crate::actions::credentials::is_admin;
+use crate::actions::properties::{API_ENABLED, API_SECRET};
 use crate::actions::{Caller, Service};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
@@ -19,7 +20,8 @@ pub struct Grounds {
     user: Option<Arc<User>>,
     is_admin: bool,
     is_locked: bool,
-    settings: [Option<String>; 2],
+    api_secret: Option<String>,
+    is_api_enabled: bool,
 }
 
 impl Service {
@@ -27,7 +29,6 @@ impl Service {
         let key = caller.api_key.as_ref();
         let user = Localpart::parse(&caller.name).ok();
         let user = user.filter(|_| key.is_none());
-        let setting = |name: &str| state.properties.value(name).map(str::to_owned);
         Grounds {
             key: key.and_then(|(name, _)| Some(state.keys.get(name)?.unused())),
             is_admin: user
@@ -35,7 +36,8 @@ impl Service {
                 .is_some_and(|name| is_admin(state, &self.jid(name))),
             is_locked: state.lockouts.contains(&caller.name),
             user: user.and_then(|name| state.users.get(&name).cloned()),
-            settings: [SECRET, ENABLED].map(setting),
+            api_secret: API_SECRET.get(state).map(str::to_owned),
+            is_api_enabled: API_ENABLED.get(state),
         }
     }
 

@@ -7,7 +7,7 @@ use tokio::time::timeout;
 
 use super::settings::Settings;
 use super::{Trouble, person};
-use crate::actions::properties::number;
+use crate::actions::properties::LDAP_OFFLINE_HOURS;
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
@@ -223,8 +223,7 @@ impl Service {
 
 /// For how long a password counts after it was right, while the directory is down.
 fn offline_hours(state: &State) -> u32 {
-    let hours = number(state, "ldap.offline.hours").unwrap_or(72);
-    u32::try_from(hours.clamp(0, 8760)).unwrap_or(0)
+    LDAP_OFFLINE_HOURS.get(state)
 }
 
 /// The only entry that has this user name.

@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use super::Trouble;
 use super::template::Template;
-use crate::actions::properties::number;
+use crate::actions::properties::ldap::{filter_text, without_wrapping};
 use crate::actions::properties::registry::REGISTRY;
+use crate::actions::properties::types::{Integer, Text};
+use crate::actions::properties::{self, Property};
 use crate::base::escape::unescape_node;
 use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
 use crate::ldap::{Search, Security, Server, escape, is_filter};
 use crate::state::State;
-use crate::state::properties::DIRECTORY;
 
 /// What Openfire's administrators may set that means nothing here, and why.
 const WITHOUT_MEANING: [(&str, &str); 16] = [
@@ -105,19 +106,9 @@ pub struct Groups {
     pub flattens: bool,
 }
 
-/// A property that is set, and is not blank.
-fn text<'s>(state: &'s State, key: &str) -> Option<&'s str> {
-    let value = state.properties.value(key)?.trim();
-    (!value.is_empty()).then_some(value)
-}
-
-fn flag(state: &State, key: &str) -> Option<bool> {
-    Some(text(state, key)?.eq_ignore_ascii_case("true"))
-}
-
-/// The name of an attribute.
-fn field(state: &State, key: &str, default: &str) -> String {
-    text(state, key).unwrap_or(default).to_owned()
+/// A text property, or the empty string.
+fn field(state: &State, property: &Property<Text>) -> String {
+    property.get(state).unwrap_or_default().to_owned()
 }
 
 fn wrong(text: impl Into<String>) -> Trouble {
@@ -130,20 +121,26 @@ impl Settings {
     /// # Errors
     /// [`Trouble::Setting`]
     pub fn read(state: &State) -> Result<Option<Self>, Trouble> {
-        let Some(hosts) = text(state, DIRECTORY) else {
+        let Some(hosts) = properties::LDAP_HOST.get(state) else {
             return Ok(None);
         };
         if state.nodes.format() < 2 {
             let why = "some nodes run a release that knows no directory; hearth cluster status names them";
             return Err(wrong(why));
         }
-        let username = field(state, "ldap.usernameField", "uid");
-        let base = text(state, "ldap.baseDN").ok_or_else(|| {
+        let username = field(state, &properties::LDAP_USERNAME);
+        let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
             wrong("ldap.baseDN is missing: set it to the name below which people are, such as ou=People,dc=example,dc=org")
         })?;
-        let alternate = text(state, "ldap.alternateBaseDN");
-        let password = Secret::new(text(state, "ldap.adminPassword").unwrap_or_default());
-        let reader = text(state, "ldap.adminDN").map(|dn| (dn.to_owned(), password));
+        let alternate = properties::LDAP_ALTERNATE_BASE_DN.get(state);
+        let password = Secret::new(
+            properties::LDAP_ADMIN_PASSWORD
+                .get(state)
+                .unwrap_or_default(),
+        );
+        let reader = properties::LDAP_ADMIN_DN
+            .get(state)
+            .map(|dn| (dn.to_owned(), password));
         if reader
             .as_ref()
             .is_some_and(|(_, password)| password.is_empty())
@@ -152,9 +149,9 @@ impl Settings {
                 "ldap.adminPassword is missing: set it to the password of ldap.adminDN",
             ));
         }
-        let is_deep = flag(state, "ldap.subTreeSearch").unwrap_or(true);
-        let page = number(state, "ldap.pagedResultsSize").and_then(|page| u32::try_from(page).ok());
-        let vcard = text(state, "ldap.vcard-mapping").map(without_wrapping);
+        let is_deep = properties::LDAP_SUBTREE.get(state);
+        let page = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
+        let vcard = properties::LDAP_VCARD.get(state).map(without_wrapping);
         Ok(Some(Self {
             servers: servers(state, hosts)?,
             bases: std::iter::once(base)
@@ -163,17 +160,15 @@ impl Settings {
                 .collect(),
             reader,
             scope: if is_deep { 2 } else { 1 },
-            page: page
-                .filter(|page| (1..=5000).contains(page))
-                .unwrap_or(PAGE),
-            people: filter(state, "ldap.searchFilter", &username)?,
+            page: page.filter(|page| *page > 0).unwrap_or(PAGE),
+            people: filter(state, &properties::LDAP_USER_FILTER, &username)?,
             username,
-            suffix: field(state, "ldap.usernameSuffix", ""),
-            name: Template::of_field(&field(state, "ldap.nameField", "cn")),
-            email: field(state, "ldap.emailField", "mail"),
+            suffix: field(state, &properties::LDAP_USERNAME_SUFFIX),
+            name: Template::of_field(&field(state, &properties::LDAP_NAME)),
+            email: field(state, &properties::LDAP_EMAIL),
             vcard: vcard.map(Template::of_vcard).transpose().map_err(wrong)?,
             groups: groups(state)?,
-            adopts: flag(state, "ldap.adoptAccounts").unwrap_or(false),
+            adopts: properties::LDAP_ADOPT_ACCOUNTS.get(state),
         }))
     }
 
@@ -212,8 +207,8 @@ impl Settings {
 
 /// The filter that Openfire makes: `{0}` stands for the name that is looked for. Many copy their own
 /// from its configuration file, which is XML.
-fn filter(state: &State, key: &str, field: &str) -> Result<String, Trouble> {
-    let own = text(state, key).map(|own| without_wrapping(own).replace("&amp;", "&"));
+fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<String, Trouble> {
+    let (key, own) = (property.key, property.get(state).map(filter_text));
     let filter = match &own {
         Some(own) => format!("(&({field}={{0}}){own})"),
         None => format!("({field}={{0}})"),
@@ -228,21 +223,15 @@ fn filter(state: &State, key: &str, field: &str) -> Result<String, Trouble> {
 }
 
 fn groups(state: &State) -> Result<Option<Groups>, Trouble> {
-    const NAME: &str = "ldap.groupNameField";
-    const FILTER: &str = "ldap.groupSearchFilter";
     // An empty name says that groups are not taken from there.
-    if state
-        .properties
-        .value(NAME)
-        .is_some_and(|name| name.trim().is_empty())
-    {
+    let Some(name) = properties::LDAP_GROUP_NAME.get(state) else {
         return Ok(None);
-    }
-    let name = field(state, NAME, "cn");
-    let member = field(state, "ldap.groupMemberField", "member");
+    };
+    let name = name.trim().to_owned();
+    let member = field(state, &properties::LDAP_GROUP_MEMBER);
     // Everything has a name. Without a filter only members tell a group.
-    let filter = match text(state, FILTER) {
-        Some(_) => filter(state, FILTER, &name)?.replace("{0}", "*"),
+    let filter = match properties::LDAP_GROUP_FILTER.get(state) {
+        Some(_) => filter(state, &properties::LDAP_GROUP_FILTER, &name)?.replace("{0}", "*"),
         None => format!("(&({name}=*)({member}=*))"),
     };
     if !is_filter(&filter) {
@@ -253,20 +242,20 @@ fn groups(state: &State) -> Result<Option<Groups>, Trouble> {
     Ok(Some(Groups {
         filter,
         name,
-        description: field(state, "ldap.groupDescriptionField", "description"),
+        description: field(state, &properties::LDAP_GROUP_DESCRIPTION),
         member,
-        has_names: flag(state, "ldap.posixMode").unwrap_or(false),
-        flattens: flag(state, "ldap.flattenNestedGroups").unwrap_or(false),
+        has_names: properties::LDAP_POSIX_MODE.get(state),
+        flattens: properties::LDAP_FLATTEN_GROUPS.get(state),
     }))
 }
 
 fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
     let security = match (
-        flag(state, "ldap.sslEnabled"),
-        flag(state, "ldap.startTlsEnabled"),
+        properties::LDAP_TLS.get(state),
+        properties::LDAP_START_TLS.get(state),
     ) {
         (Some(true), _) => Security::Tls,
-        (_, Some(true)) => Security::StartTls,
+        (_, true) => Security::StartTls,
         (None, _) => Security::Tls,
         (Some(false), _) => Security::Plain,
     };
@@ -274,24 +263,18 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
         Security::Tls => 636,
         Security::StartTls | Security::Plain => 389,
     };
-    let port = match text(state, "ldap.port") {
+    let port = match properties::LDAP_PORT.get(state) {
         None => usual,
         Some(port) => port
             .parse()
             .map_err(|_| wrong(format!("ldap.port is no port: {port}")))?,
     };
-    let time = |key, usual| {
-        let millis = text(state, key).and_then(|time| time.parse().ok());
-        Duration::from_millis(
-            millis
-                .filter(|millis| (1..=60_000).contains(millis))
-                .unwrap_or(usual),
-        )
+    let timeout = |property: &Property<Integer<i64>>| {
+        let millis = Some(property.get(state)).filter(|millis| *millis > 0);
+        Duration::from_millis(millis.unwrap_or(property.default_value()).unsigned_abs())
     };
-    let (connect_time, answer_time) = (
-        time("ldap.connectionTimeout", 4_000),
-        time("ldap.readTimeout", 10_000),
-    );
+    let connect_time = timeout(&properties::LDAP_CONNECT_TIMEOUT);
+    let answer_time = timeout(&properties::LDAP_READ_TIMEOUT);
     let hosts = hosts.split([',', ' ', '\t', '\n', '\r']);
     let server = |host: &str| {
         let (host, port) = address(host, port);
@@ -332,15 +315,6 @@ fn is_here(host: &str) -> bool {
     address.map_or(host.eq_ignore_ascii_case("localhost"), |address| {
         address.is_loopback()
     })
-}
-
-/// Openfire stores the mapping as it stood in its configuration file.
-fn without_wrapping(text: &str) -> &str {
-    let inner = text.strip_prefix("<![CDATA[");
-    inner
-        .and_then(|inner| inner.strip_suffix("]]>"))
-        .unwrap_or(text)
-        .trim()
 }
 
 /// What is wrong with the properties that are set and mean nothing here.

@@ -109,7 +109,7 @@ fn fits(found: &Value, sign: Sign, with: &str) -> bool {
     }
     let order = match found {
         Value::Null => Some("".cmp(with)),
-        Value::Bool(is) => Some(is.to_string().as_str().cmp(with)),
+        Value::Bool(is) => crate::state::properties::boolean::parse(with).map(|with| is.cmp(&with)),
         Value::String(text) => Some(text.as_str().cmp(with)),
         Value::Number(own) => {
             let both = own.as_f64().zip(number(with));

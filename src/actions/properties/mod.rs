@@ -1,18 +1,24 @@
 //! System properties: settings that administrators change while the server runs.
 
+pub mod catalog;
+mod checks;
+pub(super) mod ldap;
+pub mod property;
 pub mod registry;
+pub mod types;
+mod validation;
 mod values;
 
+use crate::base::ids;
 use crate::base::jid::{BareJid, Domain};
-use crate::base::{ids, secrets};
-use crate::state::properties::{
-    ADMINS, CLUSTER_KEY, Command as Property, KEY_MAX, VALUE_MAX, canonical_key,
-};
+use crate::state::properties::{CLUSTER_KEY, Command as Change, KEY_MAX, VALUE_MAX, canonical_key};
 use crate::state::{Command, Refusal, State};
 
-use super::credentials::{ENABLED, SECRET};
-use super::{AuditText, Caller, Invalid, Service, ServiceError, files, relays};
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
+pub use catalog::*;
+pub use property::Property;
+pub use validation::{invalid_values, warn_about_invalid_values};
 pub use values::{
     MASK, awaiting_restart, exists, given, is_listed, is_masked, is_true, keys, lists, number,
     shown, shown_as_stored,
@@ -26,10 +32,10 @@ fn names(list: &str, jid: &BareJid) -> bool {
 /// The properties of a new cluster. The domain is the last one: once it is stored, all are.
 pub fn seeds(domain: &Domain, secret: &str, cluster_key: &str) -> Vec<(String, String)> {
     let pairs = [
-        (ENABLED, "true"),
-        (SECRET, secret),
+        (API_ENABLED.key, "true"),
+        (API_SECRET.key, secret),
         (CLUSTER_KEY, cluster_key),
-        ("xmpp.domain", domain.as_str()),
+        (DOMAIN.key, domain.as_str()),
     ];
     let owned = |(key, value): (&str, &str)| (key.into(), value.into());
     pairs.into_iter().map(owned).collect()
@@ -38,9 +44,7 @@ pub fn seeds(domain: &Domain, secret: &str, cluster_key: &str) -> Vec<(String, S
 impl Service {
     /// How many rounds the hashes of new passwords have.
     pub fn scram_iterations(&self) -> u32 {
-        let rounds = number(&self.local(), "sasl.scram-sha-1.iteration-count");
-        let rounds = rounds.and_then(|rounds| rounds.try_into().ok());
-        rounds.unwrap_or(secrets::DEFAULT_ITERATIONS)
+        SCRAM_ITERATIONS.get(&self.local())
     }
 
     /// Creates a property, or replaces its value.
@@ -58,7 +62,7 @@ impl Service {
         let value = self.with_implied(canonical, self.checked(canonical, value)?);
         let text = AuditText::new(format!("Updated server property {canonical}"));
         let key = key.to_owned(); // the state makes it canonical
-        let command = Command::Properties(Property::Set { key, value });
+        let command = Command::Properties(Change::Set { key, value });
         self.act(caller, text, command).await
     }
 
@@ -81,7 +85,7 @@ impl Service {
             .await?;
         let value = self.with_implied(key, value);
         let text = AuditText::new(format!("Updated server property {key}"));
-        let update = Property::Update {
+        let update = Change::Update {
             key: key.into(),
             value,
             registered: is_listed(key),
@@ -92,23 +96,30 @@ impl Service {
     /// Deletes a property and everything below it. If `lenient`, it may be missing.
     ///
     /// # Errors
-    /// [`Refusal::PropertyNotFound`], or the cluster cannot answer.
+    /// [`Refusal::PropertyNotFound`], [`Invalid::ReadOnlyDomain`], or the cluster cannot answer.
     pub async fn delete_property(
         &self,
         caller: &Caller,
         key: &str,
         lenient: bool,
     ) -> Result<(), ServiceError> {
+        let domain = self.domain().to_string();
+        if key == DOMAIN.key {
+            return Err(Invalid::ReadOnlyDomain(domain).into());
+        }
         let text = AuditText::new(format!("deleted server property {key}"));
-        let delete = Property::Delete {
+        let delete = Change::Delete {
             key: key.into(),
             lenient,
-            refill: vec![(SECRET.into(), new_secret()?)],
+            refill: vec![
+                (API_SECRET.key.into(), new_secret()?),
+                (DOMAIN.key.into(), domain),
+            ],
         };
         self.act(caller, text, Command::Properties(delete)).await
     }
 
-    /// The value to store. A blank shared secret becomes a random one.
+    /// Validates a value for every entry point, and returns the value to store. A blank shared secret becomes a random one.
     pub(super) fn checked(&self, key: &str, value: String) -> Result<String, ServiceError> {
         if key.is_empty() {
             return Err(Invalid::Missing("Property key").into());
@@ -118,8 +129,8 @@ impl Service {
         if value == MASK && is_masked(&self.local(), key) {
             return Err(Invalid::Masked(key.into()).into());
         }
-        check_form(key, &value)?;
-        if key == SECRET && value.trim().is_empty() {
+        validation::validate(key, &value, self.domain())?;
+        if key == API_SECRET.key && value.trim().is_empty() {
             return new_secret();
         }
         Ok(value)
@@ -128,7 +139,7 @@ impl Service {
     /// Until there is a list, the account `admin` is the only administrator. Whoever names a second
     /// one means just that.
     fn with_implied(&self, key: &str, value: String) -> String {
-        if key != ADMINS || value.trim().is_empty() {
+        if key != ADMINS.key || value.trim().is_empty() {
             return value;
         }
         let implied = self.local().properties.implied_admin(self.domain());
@@ -137,20 +148,6 @@ impl Service {
             None => value,
         }
     }
-}
-
-/// Refuses what clients could not use.
-fn check_form(key: &str, value: &str) -> Result<(), Invalid> {
-    let wrong = match key {
-        relays::SERVERS => relays::unreadable(value),
-        files::URL => Some(value).filter(|url| !url.is_empty() && !files::is_url(url)),
-        _ => None,
-    };
-    let needed = match key {
-        files::URL => "an address that begins with https://",
-        _ => "the address of a STUN or TURN server, such as turn:relay.example.org:3478",
-    };
-    wrong.map_or(Ok(()), |wrong| Err(Invalid::Setting(wrong.into(), needed)))
 }
 
 fn new_secret() -> Result<String, ServiceError> {

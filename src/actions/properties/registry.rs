@@ -1,20 +1,22 @@
-//! The properties that Openfire knows and those of Hearth alone, with their defaults.
+//! All known properties by key: those of the [catalog](super::catalog), and those that only Openfire
+//! acts on.
 //!
-//! They are in `registry.tsv`: key, default, `dynamic` or `restart`, meaning. A default in
+//! The latter are in `registry.tsv`: key, default, `dynamic` or `restart`, meaning. A default in
 //! parentheses is a description, not a value. If the meaning ends with [`STORED_ONLY`], the
 //! property is listed only once it is stored.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::base::secrets;
+use super::catalog;
+use super::property::AnyProperty;
+use crate::state::properties::boolean;
 
 const TABLE: &str = include_str!("registry.tsv");
 const STORED_ONLY: &str = "[not self-registering: listed only once stored]";
 
 /// Properties with a comma-separated list.
 const LISTS: &[&str] = &[
-    "admin.authorizedJIDs",
     "adminConsole.access.ip-allowlist",
     "adminConsole.access.ip-blocklist",
     "adminConsole.forwarded.trusted.proxies",
@@ -26,18 +28,9 @@ const LISTS: &[&str] = &[
     "plugins.upload.content-type-check.expected-value",
     "sasl.approvedRealms",
     "xmpp.gateway.domains",
-    "xmpp.pubsub.create.jid",
-    "xmpp.pubsub.sysadmin.jid",
-    "xmpp.relay.servers",
 ];
 /// Properties with a number but without a default that shows it.
 const NUMBERS: &[&str] = &["update.lastCheck"];
-
-/// How many characters a new password must have. A name with the word would be masked.
-pub const LEAST_PASSWORD: &str = "user.credentials.minLength";
-
-/// For how many days a client can stay away and log in without a password; 0 is never.
-pub const TOKEN_DAYS: &str = "sasl.token-days";
 
 /// The type of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,9 +43,8 @@ pub enum Kind {
 }
 
 /// A property that is known.
-#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Registered {
-    pub default: Option<&'static str>,
+    pub default: Option<String>,
     /// What it does, for people.
     pub meaning: &'static str,
     pub kind: Kind,
@@ -60,13 +52,28 @@ pub struct Registered {
     pub dynamic: bool,
     /// Whether it is listed even if it is not stored.
     pub listed: bool,
-    /// The smallest and the largest number. Any other one is ignored.
-    pub range: Option<(i64, i64)>,
+    /// The declaration, if Hearth acts on the property.
+    declared: Option<&'static dyn AnyProperty>,
 }
 
 /// All properties that are known, by key.
-pub static REGISTRY: LazyLock<BTreeMap<&'static str, Registered>> =
-    LazyLock::new(|| TABLE.lines().skip(1).filter_map(row).collect());
+pub static REGISTRY: LazyLock<BTreeMap<&'static str, Registered>> = LazyLock::new(|| {
+    let rows = TABLE.lines().skip(1).filter_map(row);
+    rows.chain(catalog::ALL.iter().copied().map(declared))
+        .collect()
+});
+
+fn declared(property: &'static dyn AnyProperty) -> (&'static str, Registered) {
+    let registered = Registered {
+        default: property.effective(None),
+        meaning: property.description(),
+        kind: property.kind(),
+        dynamic: true,
+        listed: property.is_listed(),
+        declared: Some(property),
+    };
+    (property.key(), registered)
+}
 
 fn row(line: &'static str) -> Option<(&'static str, Registered)> {
     let mut fields = line.split('\t');
@@ -77,25 +84,15 @@ fn row(line: &'static str) -> Option<(&'static str, Registered)> {
         fields.next()?,
     );
     let default = Some(default).filter(|text| !text.is_empty() && !text.starts_with('('));
-    let range = match key {
-        "sasl.scram-sha-1.iteration-count" => Some((
-            i64::from(*secrets::ITERATIONS.start()),
-            i64::from(*secrets::ITERATIONS.end()),
-        )),
-        LEAST_PASSWORD => Some((1, 128)),
-        "xmpp.session.detach.timeout" => Some((0, 86_400_000)),
-        TOKEN_DAYS => Some((0, 3650)),
-        _ => None,
-    };
     Some((
         key,
         Registered {
-            default,
+            default: default.map(str::to_owned),
             meaning: meaning.trim_end_matches(STORED_ONLY).trim_end(),
             kind: kind(key, default),
             dynamic: change == "dynamic",
             listed: !meaning.ends_with(STORED_ONLY),
-            range,
+            declared: None,
         },
     ))
 }
@@ -113,22 +110,17 @@ fn kind(key: &str, default: Option<&str>) -> Kind {
 impl Registered {
     /// The value that is in effect: the stored one if it is valid, else the default.
     pub fn effective(&self, stored: Option<&str>) -> Option<String> {
-        stored
-            .and_then(|text| self.valid(text))
-            .or_else(|| self.default.map(str::to_owned))
+        if let Some(property) = self.declared {
+            return property.effective(stored);
+        }
+        let valid = stored.and_then(|text| self.valid(text));
+        valid.or_else(|| self.default.clone())
     }
 
     fn valid(&self, text: &str) -> Option<String> {
         match self.kind {
-            // COMPAT(openfire): every other text is false.
-            Kind::Bool => Some(text.eq_ignore_ascii_case("true").to_string()),
-            Kind::Number => {
-                let number = text.parse::<i64>().ok()?;
-                let fits = self
-                    .range
-                    .is_none_or(|(least, most)| (least..=most).contains(&number));
-                fits.then(|| number.to_string())
-            }
+            Kind::Bool => Some(boolean::is_true(text).to_string()),
+            Kind::Number => Some(text.parse::<i64>().ok()?.to_string()),
             Kind::List => {
                 let items: Vec<&str> = text
                     .split(',')
@@ -149,7 +141,12 @@ mod tests {
 
     #[test]
     fn every_line_of_the_table_is_a_property() {
-        assert_eq!(REGISTRY.len(), TABLE.lines().count() - 1);
+        let rows = TABLE.lines().count() - 1;
+        assert_eq!(
+            REGISTRY.len(),
+            rows + catalog::ALL.len(),
+            "a key is declared twice"
+        );
         assert_eq!(
             REGISTRY.values().filter(|property| property.listed).count(),
             273
@@ -160,9 +157,18 @@ mod tests {
                 .chain(NUMBERS)
                 .all(|key| REGISTRY.contains_key(key))
         );
-        assert!(!REGISTRY["xmpp.domain"].dynamic);
+        assert!(!REGISTRY["xmpp.jmx.port"].dynamic);
         assert_eq!(REGISTRY["plugin.restapi.secret"].default, None);
         assert!(!REGISTRY["plugin.restapi.enabled"].listed);
+    }
+
+    #[test]
+    fn every_default_is_valid() {
+        for property in catalog::ALL {
+            let default = property.effective(None);
+            let checked = default.map_or(Ok(()), |text| property.validate(&text));
+            assert_eq!(checked, Ok(()), "{}", property.key());
+        }
     }
 
     #[test]
@@ -180,6 +186,11 @@ mod tests {
             ("sasl.scram-sha-1.iteration-count", Some("0"), Some("4096")),
             ("admin.authorizedJIDs", Some(" a@x , ,b@x"), Some("a@x,b@x")),
             ("admin.authorizedJIDs", Some(" , "), None),
+            ("xmpp.upload.days", Some("-1"), Some("0")),
+            ("hearth.changes.days", Some("-5"), Some("-1")),
+            ("sasl.token-days", Some("36500"), Some("30")),
+            ("xmpp.pubsub.create.anyone", Some("no"), Some("false")),
+            ("ldap.subTreeSearch", Some(" "), Some("true")),
             ("sasl.realm", None, None),
             ("sasl.realm", Some(" r "), Some(" r ")),
             ("update.lastCheck", Some("x"), None),

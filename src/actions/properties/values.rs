@@ -7,7 +7,9 @@ use crate::base::userref::{Reference, reference};
 use crate::state::State;
 use crate::state::properties::is_secret;
 
+use super::property::Property;
 use super::registry::{Kind, REGISTRY};
+use super::types::List;
 
 /// What is shown instead of a secret.
 pub const MASK: &str = "***";
@@ -36,10 +38,10 @@ pub fn given(state: &State, key: &str) -> Option<String> {
     text(state, key).filter(|value| !value.trim().is_empty())
 }
 
-/// Whether a property lists a user, or a group with the user: JIDs with commas between them.
-pub fn lists(state: &State, key: &str, user: &BareJid) -> bool {
-    let entries = state.properties.value(key).unwrap_or_default().split(',');
-    let mut references = entries.filter_map(|entry| reference(entry.trim()).ok());
+/// Whether a list of JIDs contains a user, or a group of the user.
+pub fn lists(state: &State, list: &Property<List>, user: &BareJid) -> bool {
+    let entries = list.get(state).iter();
+    let mut references = entries.filter_map(|entry| reference(entry).ok());
     references.any(|entry| match entry {
         Reference::Jid(jid) => jid == *user,
         Reference::Group(name) => {
@@ -114,9 +116,9 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
 }
 
 /// A property whose new value counts only after a restart. `then` is the state when the node
-/// started. The domain never counts, because a restart does not change it.
+/// started.
 pub fn awaiting_restart(then: &State, now: &State) -> Option<&'static str> {
-    let waits = |key: &str| key != "xmpp.domain" && text(then, key) != text(now, key);
+    let waits = |key: &str| text(then, key) != text(now, key);
     REGISTRY
         .iter()
         .find(|(key, registered)| registered.listed && !registered.dynamic && waits(key))
@@ -156,10 +158,6 @@ mod tests {
                 number(&state, "none")
             ),
             (Some(7), Some(360_000), None)
-        );
-        assert_eq!(
-            text(&state, "plugin.restapi.httpAuth").as_deref(),
-            Some("basic")
         );
     }
 

@@ -2,7 +2,9 @@
 
 use super::is_on;
 use crate::actions::credentials::is_admin;
-use crate::actions::properties::{is_true, lists};
+use crate::actions::properties::{
+    PEP_ENABLED, PUBSUB_ANYONE_CREATES, PUBSUB_CREATORS, PUBSUB_ENABLED, PUBSUB_SYSADMINS, lists,
+};
 use crate::actions::rosters::contact;
 use crate::actions::visibility::{is_blocked, is_granted};
 use crate::base::jid::{BareJid, Domain, Localpart};
@@ -10,37 +12,28 @@ use crate::state::pubsub::config::AVATAR_DATA;
 use crate::state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node};
 use crate::state::{State, pubsub};
 
-/// Property: whether accounts have nodes.
-const ACCOUNTS: &str = "xmpp.pep.enabled";
-/// Property: whether there is a service for nodes.
-const SERVICE: &str = "xmpp.pubsub.enabled";
-/// Property: whether everybody may make nodes at the service.
-const MAKES_ANYONE: &str = "xmpp.pubsub.create.anyone";
-/// Property: who else may.
-const MAKERS: &str = "xmpp.pubsub.create.jid";
-/// Property: who may do everything with all nodes of the service.
-const ADMINISTRATORS: &str = "xmpp.pubsub.sysadmin.jid";
-
 /// Whether clients are offered nodes of accounts.
 pub fn has_accounts(state: &State) -> bool {
-    is_on(state) && is_true(state, ACCOUNTS)
+    is_on(state) && PEP_ENABLED.get(state)
 }
 
 /// The address of the service, if clients are offered one. A chat service may have had the name
 /// before.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let jid = pubsub::service(domain).filter(|_| is_on(state) && is_true(state, SERVICE));
+    let jid = pubsub::service(domain).filter(|_| is_on(state) && PUBSUB_ENABLED.get(state));
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
 
 /// Whether somebody may make nodes at the service.
 pub fn may_create(state: &State, who: &BareJid) -> bool {
-    is_true(state, MAKES_ANYONE) || lists(state, MAKERS, who) || is_administrator(state, who)
+    PUBSUB_ANYONE_CREATES.get(state)
+        || lists(state, &PUBSUB_CREATORS, who)
+        || is_administrator(state, who)
 }
 
 /// Whether somebody may do with the nodes of the service what their owners may.
 pub fn is_administrator(state: &State, who: &BareJid) -> bool {
-    is_admin(state, who) || lists(state, ADMINISTRATORS, who)
+    is_admin(state, who) || lists(state, &PUBSUB_SYSADMINS, who)
 }
 
 /// Whether somebody may subscribe to a node and read it. Whoever is blocked by an account sees

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::photo::{self, Photo};
 use super::{change, is_on};
 use crate::actions::import::check::VCARD_MAX;
-use crate::actions::properties::is_true;
+use crate::actions::properties::MUC_VCARDS;
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::BareJid;
@@ -16,8 +16,6 @@ use crate::state::pubsub::{
 use crate::state::rooms::{self, NewVcard};
 use crate::state::{Command, State};
 
-/// Property: whether rooms can have vCards.
-const ENABLED: &str = "xmpp.muc.vcard.enabled";
 /// In how many formats a room can have its picture.
 const FORMATS_MAX: usize = 8;
 /// The id of a vCard without a picture.
@@ -25,7 +23,7 @@ const NO_PICTURE: &str = "none";
 
 /// Whether rooms can have vCards.
 pub fn has_vcards(state: &State) -> bool {
-    is_on(state) && is_true(state, ENABLED)
+    is_on(state) && MUC_VCARDS.get(state)
 }
 
 /// The SHA-1 of a room's picture, in each format that it is there in.

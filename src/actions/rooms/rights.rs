@@ -2,35 +2,21 @@
 //!
 //! Openfire has these settings for each chat service. Here they are properties for all of them.
 
-use crate::actions::properties::lists;
+use crate::actions::properties::{
+    MUC_ALL_REGISTERED, MUC_CREATION_RESTRICTED, MUC_CREATORS, MUC_RETIRE, MUC_SYSADMINS, lists,
+};
 use crate::base::jid::Domain;
 use crate::state::State;
 use crate::state::rooms::UserOrGroup;
 
-/// COMPAT(openfire): `true` means that not everybody may create rooms.
-const RESTRICTED: &str = "xmpp.muc.create.anyone";
-/// Users and groups that may if not everybody may, as JIDs with commas between them.
-const CREATORS: &str = "xmpp.muc.create.jid";
-/// Whether every account of this server may if not everybody may.
-const REGISTERED: &str = "xmpp.muc.create.all-registered";
-/// Users and groups that may always, as JIDs with commas between them.
-const SYSADMINS: &str = "xmpp.muc.sysadmin.jid";
-/// Whether the name of a destroyed room cannot be used again.
-const RETIRE: &str = "xmpp.muc.room.retireOnDeletion";
-
-fn is_true(state: &State, key: &str) -> bool {
-    let value = state.properties.value(key);
-    value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
-}
-
 /// Whether the names of destroyed rooms cannot be used again.
 pub(super) fn retires(state: &State) -> bool {
-    is_true(state, RETIRE)
+    MUC_RETIRE.get(state)
 }
 
 /// Whether a room can be created with this first owner.
 pub(super) fn may_create(state: &State, server: &Domain, owner: Option<&UserOrGroup>) -> bool {
-    if !is_true(state, RESTRICTED) {
+    if !MUC_CREATION_RESTRICTED.get(state) {
         return true;
     }
     let owner = match owner {
@@ -42,7 +28,7 @@ pub(super) fn may_create(state: &State, server: &Domain, owner: Option<&UserOrGr
         let name = owner.local_user(server);
         name.is_some_and(|name| state.users.contains(&name))
     };
-    lists(state, SYSADMINS, owner)
-        || lists(state, CREATORS, owner)
-        || (is_true(state, REGISTERED) && has_account())
+    lists(state, &MUC_SYSADMINS, owner)
+        || lists(state, &MUC_CREATORS, owner)
+        || (MUC_ALL_REGISTERED.get(state) && has_account())
 }

@@ -5,24 +5,19 @@
 use std::sync::Arc;
 
 use crate::actions::people::Words;
-use crate::actions::properties::{given, is_true};
+use crate::actions::properties::{
+    SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN,
+};
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::State;
 use crate::state::groups::Group;
 use crate::state::users::User;
 
-/// Property: whether clients can search for people.
-const ENABLED: &str = "plugin.search.serviceEnabled";
-/// Property: what stands before the domain in the address of the service.
-const NAME: &str = "plugin.search.serviceName";
-/// Property: whether everybody finds only those with whom he is in a group.
-const GROUP_ONLY: &str = "plugin.search.groupOnly";
-/// Property: what clients neither search nor see.
-const EXCLUDED: &str = "plugin.search.excludedFields";
-
 /// The address of the service, if clients are offered one.
 pub fn people_service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let name = given(state, NAME).filter(|_| is_true(state, ENABLED))?;
+    let name = SEARCH_SUBDOMAIN
+        .get(state)
+        .filter(|_| SEARCH_ENABLED.get(state))?;
     let jid = BareJid::parse(&format!("{name}.{domain}")).ok();
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
@@ -58,9 +53,9 @@ impl Field {
 
 /// What clients can search and see.
 pub fn fields(state: &State) -> Vec<Field> {
-    let excluded = given(state, EXCLUDED).unwrap_or_default();
+    let excluded = SEARCH_EXCLUDED.get(state);
     let is_open = |field: &Field| {
-        let mut excluded = excluded.split(',').map(str::trim);
+        let mut excluded = excluded.iter();
         !excluded.any(|name| name.eq_ignore_ascii_case(field.as_str()))
     };
     Field::ALL.into_iter().filter(is_open).collect()
@@ -89,7 +84,7 @@ impl PeopleSearch {
         state: &'s State,
     ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> {
         let (open, domain) = (fields(state), self.by.to_domain());
-        let groups = is_true(state, GROUP_ONLY).then(|| self.groups(state));
+        let groups = SEARCH_GROUP_ONLY.get(state).then(|| self.groups(state));
         let is_near = move |name: &Localpart| {
             groups.as_ref().is_none_or(|groups| {
                 let who = BareJid::new(Some(name), &domain);

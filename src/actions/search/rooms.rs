@@ -3,17 +3,14 @@
 use std::sync::Arc;
 
 use crate::actions::people::Words;
-use crate::actions::properties::is_true;
+use crate::actions::properties::MUC_SEARCH;
 use crate::base::jid::Localpart;
 use crate::state::State;
 use crate::state::rooms::Room;
 
-/// Property: whether clients can search for rooms.
-const ENABLED: &str = "xmpp.muc.extendedchannelsearch.enabled";
-
 /// Whether clients can search for rooms.
 pub fn offers_rooms(state: &State) -> bool {
-    is_true(state, ENABLED)
+    MUC_SEARCH.get(state)
 }
 
 /// Which rooms are wanted. Without words, all are.

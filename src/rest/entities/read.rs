@@ -94,11 +94,13 @@ pub const TEXT: Expected = Expected("a string");
 
 /// A boolean written as text: `true`, `false` in any case, `1`, `0`; empty is absent.
 pub fn boolean_text(text: &str) -> Result<Option<bool>, Expected> {
-    match text.trim().to_ascii_lowercase().as_str() {
+    match text.trim() {
         "" => Ok(None),
-        "true" | "1" => Ok(Some(true)),
-        "false" | "0" => Ok(Some(false)),
-        _ => Err(BOOLEAN),
+        "1" => Ok(Some(true)),
+        "0" => Ok(Some(false)),
+        word => crate::state::properties::boolean::parse(word)
+            .map(Some)
+            .ok_or(BOOLEAN),
     }
 }
 

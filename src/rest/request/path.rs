@@ -2,6 +2,8 @@
 
 use percent_encoding::percent_decode_str;
 
+use crate::state::properties::boolean;
+
 /// A path with a percent sign that begins no escape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadPath;
@@ -67,8 +69,7 @@ impl Query {
 
     /// A switch: `true` in any letter case is true, everything else is false.
     pub fn flag(&self, name: &str) -> bool {
-        self.get(name)
-            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+        self.get(name).is_some_and(boolean::is_true)
     }
 }
 

@@ -7,14 +7,14 @@ use actix_web::http::{StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
+use crate::actions::properties::API_AUTH;
+pub use crate::actions::properties::AuthKinds as Kinds;
 use crate::actions::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
 use crate::http::LocalUser;
 use crate::rest::request::error::{ApiError, Result};
 use crate::state::State;
 use crate::telemetry::LogRateLimit;
 
-/// Accepts only one kind of credentials when it is stored: `basic` or `secret`.
-pub const HTTP_AUTH: &str = "plugin.restapi.httpAuth";
 /// The name of the API in the audit log.
 pub const VIA: &str = "REST API";
 
@@ -57,32 +57,16 @@ pub fn allows_address(service: &Service, state: &State, address: IpAddr) -> bool
 }
 
 /// The kinds of credentials that are accepted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kinds {
-    Both,
-    Basic,
-    Secret,
-    /// The stored property is neither.
-    None,
-}
-
 pub fn kinds(state: &State) -> Kinds {
     static LIMIT: LogRateLimit = LogRateLimit::new();
-    match state.properties.value(HTTP_AUTH) {
-        None => Kinds::Both,
-        Some("basic") => Kinds::Basic,
-        Some("secret") => Kinds::Secret,
-        Some(value) => {
-            if let Some(left_out) = LIMIT.due() {
-                tracing::error!(
-                    value,
-                    left_out,
-                    "refused everybody: {HTTP_AUTH} must be basic or secret"
-                );
-            }
-            Kinds::None
-        }
+    let kinds = API_AUTH.get(state);
+    if kinds == Kinds::None
+        && let Some(left_out) = LIMIT.due()
+    {
+        let key = API_AUTH.key;
+        tracing::error!(left_out, "refused everybody: {key} must be basic or secret");
     }
+    kinds
 }
 
 /// The credentials of a request.

@@ -7,6 +7,7 @@ use crate::actions::{Caller, Service};
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::path::Query;
 use crate::rest::routes::{DRY_RUN, Endpoint};
+use crate::state::properties::boolean;
 
 /// The caller, who only tries what he does if the query says so.
 ///
@@ -42,11 +43,7 @@ pub async fn heed(
 pub fn is_asked(query: &Query) -> Result<bool> {
     let mut asked = None;
     for (name, value) in query.iter().filter(|(name, _)| is_similar(name)) {
-        let value = match value.to_ascii_lowercase().as_str() {
-            "true" => true,
-            "false" => false,
-            _ => return Err(unclear(name)),
-        };
+        let value = boolean::parse(value).ok_or_else(|| unclear(name))?;
         if name != DRY_RUN || asked.is_some_and(|before| before != value) {
             return Err(unclear(name));
         }

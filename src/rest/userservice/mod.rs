@@ -20,6 +20,7 @@ use futures_util::future::LocalBoxFuture;
 
 use super::server::auth::{allows_address, client_address};
 use super::server::request_metrics;
+use crate::actions::properties::USER_SERVICE_ENABLED;
 use crate::actions::{Caller, SECRET_HOLDER, Service};
 use crate::http::HttpService;
 use crate::http::reading::{self, BodyError};
@@ -30,8 +31,6 @@ use reply::{Code, Reply};
 
 pub use operations::TYPES;
 
-/// Switches the service on or off. While it is not stored, the configuration of the node decides.
-const ENABLED: &str = "plugin.userservice.enabled";
 /// The name of the service in the audit log.
 const VIA: &str = "User Service";
 const ALLOW: &str = "GET,POST,OPTIONS";
@@ -106,8 +105,7 @@ impl UserService {
     }
 
     fn is_enabled(&self, state: &State) -> bool {
-        let stored = state.properties.value(ENABLED);
-        let stored = stored.map(|value| value.eq_ignore_ascii_case("true"));
+        let stored = USER_SERVICE_ENABLED.get(state);
         self.service.api_enabled(state)
             && stored.unwrap_or(self.service.config().userservice.enabled)
     }

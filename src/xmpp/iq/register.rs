@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 
 use super::{Answer, Request, To};
+use crate::actions::properties::{PASSWORD_CHANGE, REGISTRATION};
 use crate::actions::users::Account;
 use crate::actions::{Caller, Service};
 use crate::base::secrets::Secret;
@@ -11,26 +12,16 @@ use crate::xmpp::ns;
 use crate::xmpp::session::VIA;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, result};
 
-/// Property: whether clients can make accounts, and remove their own.
-const ACCOUNTS: &str = "register.inband";
-/// Property: whether clients can change their passwords.
-const PASSWORDS: &str = "register.password";
-
-/// Openfire takes these two for set unless they say otherwise; here nobody gets an account that no
-/// administrator wanted.
-fn is_set(state: &State, key: &str) -> bool {
-    let value = state.properties.value(key);
-    value.is_some_and(|value| value.eq_ignore_ascii_case("true"))
-}
-
 /// Whether anything of this works.
 pub fn is_on(state: &State) -> bool {
-    is_set(state, ACCOUNTS) || is_set(state, PASSWORDS)
+    REGISTRATION.get(state) || PASSWORD_CHANGE.get(state)
 }
 
 /// What a client that has not logged in is offered.
 pub fn offer(state: &State) -> Option<Element> {
-    is_set(state, ACCOUNTS).then(|| Element::new("register", ns::REGISTER_FEATURE))
+    REGISTRATION
+        .get(state)
+        .then(|| Element::new("register", ns::REGISTER_FEATURE))
 }
 
 /// Answers a client that has not logged in and wants an account; `None` if the stanza asks for
@@ -41,7 +32,7 @@ pub async fn answer_stranger(
     stanza: &Element,
 ) -> Option<Element> {
     let query = stanza.child("query", ns::REGISTER)?;
-    if !stanza.is("iq", ns::CLIENT) || !is_set(&service.local(), ACCOUNTS) {
+    if !stanza.is("iq", ns::CLIENT) || !REGISTRATION.get(&service.local()) {
         return None;
     }
     if stanza.attr("type") == Some("get") {
@@ -102,8 +93,8 @@ impl Request<'_> {
         let is_removal = self.payload.child("remove", ns::REGISTER).is_some();
         match (self.is_set, is_removal) {
             (false, _) => Ok(Some(self.registered())),
-            (true, true) if is_set(&state, ACCOUNTS) => self.remove().await,
-            (true, false) if is_set(&state, PASSWORDS) => self.change_password().await,
+            (true, true) if REGISTRATION.get(&state) => self.remove().await,
+            (true, false) if PASSWORD_CHANGE.get(&state) => self.change_password().await,
             _ => Err(StanzaCondition::NotAllowed.into()),
         }
     }
