@@ -1,17 +1,99 @@
 # Alerts about Hearth for Prometheus, beside the dashboard grafana.json. Name this file under `rule_files`.
 #
-# They need the metrics of all nodes and nothing else. "critical" means that people notice, "warning" that they soon may.
+# They need the metrics of all nodes, with one `job` for each cluster. "critical" means that users are affected or will be
+# by the next failure.
+#
+# The first group follows Hearth's own health checks, so its thresholds are those of `hearth cluster status`. Every node
+# reports the whole cluster in hearth_health_check_severity: 1 is a warning, 2 degraded, 3 critical. The second group has
+# what a node cannot know: trends, and that it is down.
 groups:
-  - name: hearth
+  - name: hearth-health-checks
     rules:
       - alert: HearthNodeUnreachable
-        # Nodes that were scraped in the last day and are no longer.
-        expr: present_over_time(hearth_build_info[1d]) unless on (job, instance) hearth_build_info
+        expr: max by (job) (hearth_health_check_severity{check="members"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Prometheus has had no metrics of this node for two minutes. If it was removed for good, the alert ends in a day.
+          summary: A member of the cluster is unreachable
+          description: "`hearth cluster status` names it. Bring it back, or remove it from the cluster."
+
+      - alert: HearthNoNodeToSpare
+        # Two voters have no node to spare even while both are up.
+        expr: >-
+          max by (job) (hearth_health_check_severity{check="members"}) == 3
+          or max by (job) (hearth_raft_voters and hearth_cluster_in_contact == 1) == 2
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster loses its quorum if one more node fails
+          description: Bring back or replace the unreachable nodes, and run at least three voters.
+
+      - alert: HearthClockWrong
+        expr: max by (job) (hearth_health_check_severity{check="clock"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of a node differs from the rest of the cluster
+          description: "`hearth cluster status` names the node. Synchronize all machines with NTP."
+
+      - alert: HearthCertificateEndsSoon
+        expr: max by (job) (hearth_health_check_severity{check="certificate"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The XMPP certificate of a node expires soon or is not valid
+          description: "`hearth cluster status` names the node and the file. Replace the file; Hearth reloads it within seconds."
+
+      - alert: HearthWebhookFails
+        expr: max by (job) (hearth_health_check_severity{check="webhooks"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A webhook is disabled or more than 10 minutes behind
+          description: "`hearth webhook list` shows its state and last error. Events are kept for seven days."
+
+      - alert: HearthLdapSyncFailing
+        # The counter covers a leader whose release has no health checks.
+        expr: >-
+          max by (job) (hearth_health_check_severity{check="ldap_sync"}) > 0
+          or (sum by (job) (increase(hearth_directory_renewals_total{result!="success"}[10m])) > 0
+          unless sum by (job) (increase(hearth_directory_renewals_total{result="success"}[10m])) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: LDAP sync is failing or waits for confirmation
+          description: "Users who have left the directory are not locked meanwhile. `hearth cluster status` shows the error."
+
+      - alert: HearthHealthWarning
+        # All checks without a rule of their own. Upgrades and restarts raise some of them for a while.
+        expr: >-
+          max by (job, check)
+          (hearth_health_check_severity{check!~"quorum|members|clock|certificate|webhooks|ldap_sync"}) > 0 < 3
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The health check {{ $labels.check }} has found a problem"
+          description: "`hearth cluster status` shows the finding."
+
+      - alert: HearthHealthCritical
+        # HearthNotServing and HearthNoNodeToSpare cover the quorum and the members.
+        expr: max by (job, check) (hearth_health_check_severity{check!~"quorum|members"}) == 3
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The health check {{ $labels.check }} is critical"
+          description: "`hearth cluster status` shows the finding."
+
+  - name: hearth
+    rules:
+      - alert: HearthDown
+        # By job, because the instance of a pod changes with every restart.
+        expr: count by (job) (present_over_time(hearth_build_info[1d])) unless count by (job) (hearth_build_info)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of the cluster can be scraped
+          description: All nodes are down, or Prometheus cannot reach them. If the cluster was shut down for good, the alert ends in a day.
 
       - alert: HearthNotServing
         expr: hearth_cluster_in_contact == 0
@@ -20,16 +102,6 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no contact with a majority"
           description: The node answers 503 and takes no logins. If all nodes say so, the majority is lost or there is no leader.
-
-      - alert: HearthNoNodeToSpare
-        expr: >-
-          hearth_cluster_members <= floor(hearth_raft_voters / 2) + 1
-          and hearth_raft_voters > 1 and hearth_cluster_in_contact == 1
-        for: 5m
-        labels: {severity: critical}
-        annotations:
-          summary: The cluster stops if one more node fails
-          description: "{{ $value }} members are up, as {{ $labels.instance }} sees it. Bring back the others, or remove and replace them."
 
       - alert: HearthLeaderChangesOften
         expr: increase(hearth_raft_leader_changes_total[15m]) > 5
@@ -45,14 +117,6 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} does not keep up"
           description: "It lacks {{ $value }} entries of the log. It is down, cut off or too slow."
-
-      - alert: HearthClockWrong
-        expr: abs(hearth_clock_ahead_seconds) > 2
-        for: 2m
-        labels: {severity: warning}
-        annotations:
-          summary: "The clock of {{ $labels.instance }} is wrong"
-          description: "It is {{ $value }} seconds away from the other nodes, whose time counts. Let all machines follow a time server."
 
       - alert: HearthDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(hearth_log_flush_seconds_bucket[5m]))) > 0.1
@@ -111,20 +175,3 @@ groups:
         annotations:
           summary: There is no backup of the last two days
           description: "`hearth backup` makes one. The timer hearth-backup or the CronJob does it each night; look why it failed."
-
-      - alert: HearthWebhookFails
-        # All nodes say the same.
-        expr: max by (job, webhook) (hearth_webhook_delay_seconds) > 600
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "Webhook {{ $labels.webhook }} has not been told for {{ $value | humanizeDuration }}"
-          description: "`hearth webhook list` shows the last error. Nothing is lost as long as the receiver comes back within seven days."
-
-      - alert: HearthCertificateEndsSoon
-        expr: hearth_xmpp_certificate_end_time_seconds - time() < 30 * 86400
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
-          description: After that XMPP clients cannot connect. Put a new one into the file that the configuration names; it is read at once.

@@ -206,6 +206,34 @@ pub struct StatusResponse {
     /// When its certificate for XMPP clients ends, in milliseconds since 1970. Absent if there is none.
     #[prost(sint64, optional, tag = "20")]
     pub certificate_end: ::core::option::Option<i64>,
+    #[prost(message, repeated, tag = "21")]
+    pub findings: ::prost::alloc::vec::Vec<HealthFinding>,
+    #[prost(message, repeated, tag = "22")]
+    pub workers: ::prost::alloc::vec::Vec<WorkerStatus>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HealthFinding {
+    #[prost(string, tag = "1")]
+    pub check: ::prost::alloc::string::String,
+    #[prost(uint32, tag = "2")]
+    pub severity: u32,
+    #[prost(string, tag = "3")]
+    pub message: ::prost::alloc::string::String,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct WorkerStatus {
+    #[prost(string, tag = "1")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(bool, tag = "2")]
+    pub leader_only: bool,
+    #[prost(sint64, optional, tag = "3")]
+    pub last_run: ::core::option::Option<i64>,
+    #[prost(string, optional, tag = "4")]
+    pub last_error: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(sint64, optional, tag = "5")]
+    pub last_error_at: ::core::option::Option<i64>,
+    #[prost(sint64, optional, tag = "6")]
+    pub failing_since: ::core::option::Option<i64>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct ShareRequest {

@@ -20,6 +20,7 @@ impl Service {
     /// The members of the cluster. With `checksums` each node walks over its whole state at one log
     /// index.
     pub async fn cluster_overview(&self, checksums: bool) -> Overview {
+        self.check_pending_restart();
         self.parts.cluster.overview(checksums).await
     }
 

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
 use super::{Service, properties};
+use crate::cluster::verdict::Verdict;
 
 /// How often a watched part is checked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -102,6 +103,8 @@ fn millis(span: Duration) -> u64 {
 pub struct Health {
     pub watchdog: Watchdog,
     started: AtomicBool,
+    /// The last result of the health checks, for the metrics page. The probes do not depend on it.
+    pub(super) last_verdict: Mutex<Verdict>,
 }
 
 /// What must be so before a node is ready, in the order in which it is checked.

@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
@@ -16,7 +15,6 @@ use crate::state::keys::{Command as Change, Digest, Key};
 use crate::state::rights::Rights;
 use crate::state::{Authority, Command, State};
 
-use super::admin_logins::NOTED_EVERY;
 use super::rights::{check, describe};
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
@@ -124,22 +122,6 @@ impl Service {
             window: Duration::from_secs(rate.seconds.into()),
         };
         self.parts.cluster.spend(name, quota).await
-    }
-
-    /// Notes that a key is in use, unless that was done a short while ago. The request does not wait
-    /// for it.
-    pub fn note_key(self: &Arc<Self>, (name, key): &NamedKey) {
-        static IS_NOTING: AtomicBool = AtomicBool::new(false);
-        let is_due = |used: Timestamp| Timestamp::now().0 - used.0 > NOTED_EVERY;
-        let is_known = self.local().nodes.format() >= 2;
-        if !is_known || !key.used.is_none_or(is_due) || IS_NOTING.swap(true, Ordering::Relaxed) {
-            return;
-        }
-        let (service, touch) = (Arc::clone(self), Change::Touch(name.clone()));
-        tokio::spawn(async move {
-            let _ = service.act_repeatedly(Command::Keys(touch)).await; // the next request tries again
-            IS_NOTING.store(false, Ordering::Relaxed);
-        });
     }
 
     fn new_key(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {

@@ -16,6 +16,7 @@ impl Service {
         metrics::write(page);
         self.write_raft(page);
         Self::write_clock(page);
+        self.write_health_metrics(page);
         self.write_contents(page, &self.local());
         for part in ["log", "snapshots", "files"] {
             page.count(

@@ -22,6 +22,7 @@ use super::directory::Directory;
 use super::failed_logins::FailedLogins;
 use super::files::Uploads;
 use super::health::Health;
+use super::key_usage::UsedKeys;
 use super::{AuditText, Caller, Condition, Hasher, Key, ServiceError};
 
 /// What the service is made of.
@@ -54,6 +55,7 @@ pub struct Service {
     pub(super) directory: Directory,
     pub forwarding: Forwarding,
     pub(super) uploads: Uploads,
+    pub(super) used_keys: UsedKeys,
     pub health: Health,
     pub feed: Feed,
 }
@@ -69,6 +71,7 @@ impl Service {
             forwarding: parts.config.proxies.forwarding(),
             at_start: parts.reads.local(),
             uploads: Uploads::default(),
+            used_keys: UsedKeys::default(),
             health: Health::default(),
             feed: Feed::default(),
             parts,

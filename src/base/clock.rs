@@ -46,7 +46,8 @@ pub fn agree_on(time: Timestamp) {
     }
 }
 
-fn is_wrong(ahead: i64) -> bool {
+/// Whether a clock that is so many milliseconds ahead of the cluster is out of tolerance.
+pub fn is_wrong(ahead: i64) -> bool {
     ahead.saturating_abs() > TOLERANCE
 }
 

@@ -1,4 +1,4 @@
-//! What every layer uses: JIDs and names, ids, secrets, the clock, XML, and threads.
+//! What every layer uses: JIDs and names, ids, secrets, the clock, XML, threads, and workers.
 
 pub mod addresses;
 pub mod clock;
@@ -15,4 +15,5 @@ pub mod secrets;
 pub mod stanza;
 pub mod system;
 pub mod userref;
+pub mod worker;
 pub mod xml;

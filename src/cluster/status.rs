@@ -12,16 +12,18 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::raft_group::{GroupMember, RaftClient, RaftMember};
-use super::{Cluster, RaftCallError, local_node};
+use super::{Cluster, RaftCallError, local_node, verdict};
 use crate::base::clock::{self, Timestamp};
 use crate::base::formats;
+use crate::base::worker::{WorkerStatus, Workers};
 use crate::raft::NodeId;
 use crate::state::State;
 use crate::state::nodes::Command as Nodes;
+use crate::telemetry::health::{Finding, Findings, Severity};
 use crate::telemetry::metrics::process;
 use crate::telemetry::metrics::xmpp::CERTIFICATE_END;
 use crate::telemetry::recent;
-use crate::wire::cluster::{StatusRequest, StatusResponse};
+use crate::wire::cluster::{self as wire, StatusRequest, StatusResponse};
 
 /// How long a node may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -49,7 +51,7 @@ pub struct MemberStatus {
 }
 
 /// What a node says of itself.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct NodeReport {
     pub version: String,
     /// The oldest and the newest store format that it may use.
@@ -71,6 +73,18 @@ pub struct NodeReport {
     pub clock_ahead: i64,
     /// When its certificate for XMPP clients ends, if it has one.
     pub certificate_end: Option<Timestamp>,
+    /// What its own health checks have found. Older releases send none.
+    pub findings: Vec<Finding>,
+    /// Its background tasks. Older releases send none.
+    pub workers: Vec<WorkerStatus>,
+}
+
+impl NodeReport {
+    /// `None` if the size of the disk is not known.
+    pub fn disk_free_percent(&self) -> Option<u64> {
+        let [free, size] = self.disk;
+        free.saturating_mul(100).checked_div(size)
+    }
 }
 
 /// The cluster, as the node that was asked sees it.
@@ -98,6 +112,13 @@ pub struct Upgrade {
 }
 
 impl Overview {
+    /// The names of the members for people, in their order.
+    pub fn names(&self) -> Vec<String> {
+        let members = self.members.iter();
+        let nodes = members.map(|one| (one.host.as_deref(), one.address.as_deref(), one.id));
+        verdict::names(&nodes.collect::<Vec<_>>())
+    }
+
     /// The format that comes next; `None` if no member knows a newer one.
     pub fn next_format(&self) -> Option<Upgrade> {
         let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);
@@ -132,6 +153,16 @@ fn role(state: ServerState) -> &'static str {
 }
 
 impl Cluster {
+    /// The background tasks of this node.
+    pub fn workers(&self) -> &Workers {
+        self.group.node().workers()
+    }
+
+    /// Where this node reports the results of its own health checks.
+    pub fn findings(&self) -> &Findings {
+        self.group.node().findings()
+    }
+
     /// With `checksum_at`, the answer has the checksum of the state at that marked index. It is
     /// missing if this node does not get there in time.
     pub async fn own_status(&self, checksum_at: Option<u64>, limit: Duration) -> StatusResponse {
@@ -139,6 +170,7 @@ impl Cluster {
             Some(index) => self.checksum(index, limit).await,
             None => None,
         };
+        let (findings, workers) = (self.findings().current(), self.workers().statuses());
         let metrics = self.group.node().raft().metrics();
         let metrics = metrics.borrow_watched();
         let identity = self.group.node().identity();
@@ -164,6 +196,8 @@ impl Cluster {
             clock_ahead: clock::ahead(),
             known_format: formats::NEWEST.into(),
             certificate_end: CERTIFICATE_END.get().map(Timestamp::millis),
+            findings: findings.into_iter().map(encode_finding).collect(),
+            workers: workers.into_iter().map(encode_worker).collect(),
         }
     }
 
@@ -346,6 +380,46 @@ fn report(own: StatusResponse, last: u64, marked: Option<u64>) -> NodeReport {
         clock_ahead: own.clock_ahead,
         certificate_end: own.certificate_end.map(Timestamp),
         checksum: marked.zip(own.checksum),
+        findings: own.findings.into_iter().map(decode_finding).collect(),
+        workers: own.workers.into_iter().map(decode_worker).collect(),
+    }
+}
+
+fn encode_finding(finding: Finding) -> wire::HealthFinding {
+    wire::HealthFinding {
+        check: finding.check,
+        severity: finding.severity as u32,
+        message: finding.message,
+    }
+}
+
+fn decode_finding(finding: wire::HealthFinding) -> Finding {
+    Finding {
+        check: finding.check,
+        severity: Severity::from_level(finding.severity),
+        message: finding.message,
+    }
+}
+
+fn encode_worker(worker: WorkerStatus) -> wire::WorkerStatus {
+    let (last_error_at, last_error) = worker.last_error.unzip();
+    wire::WorkerStatus {
+        name: worker.name,
+        leader_only: worker.leader_only,
+        last_run: worker.last_run.map(Timestamp::millis),
+        last_error,
+        last_error_at: last_error_at.map(Timestamp::millis),
+        failing_since: worker.failing_since.map(Timestamp::millis),
+    }
+}
+
+fn decode_worker(worker: wire::WorkerStatus) -> WorkerStatus {
+    WorkerStatus {
+        name: worker.name,
+        leader_only: worker.leader_only,
+        last_run: worker.last_run.map(Timestamp),
+        last_error: worker.last_error_at.map(Timestamp).zip(worker.last_error),
+        failing_since: worker.failing_since.map(Timestamp),
     }
 }
 
@@ -360,15 +434,7 @@ mod tests {
             version: "0.1.0".into(),
             formats: [1, newest],
             known_format,
-            last_log: 0,
-            applied: 0,
-            lag: 0,
-            draining: false,
-            checksum: None,
-            memory: 0,
-            disk: [0, 0],
-            clock_ahead: 0,
-            certificate_end: None,
+            ..NodeReport::default()
         });
         MemberStatus {
             id,

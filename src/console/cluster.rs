@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use crate::base::scopes::Area;
 use crate::cluster::comparison::{Comparison, compare};
+use crate::cluster::verdict::disk_space;
 use crate::cluster::{MemberStatus, Overview, Upgrade};
 use crate::raft::NodeId;
 
@@ -11,18 +12,15 @@ use super::backup;
 use super::fault::{Fault, Result};
 use super::import;
 use super::jobs;
-use super::overview::verdict;
 use super::pages::{Done, Shown};
 use super::request::Call;
-use super::verdict::{self, DISK_LOW, disk_free, name, next_to_restart};
+use super::verdict::{health, name, next_to_restart};
 use super::words::{count, number, size, time};
 
 pub async fn show(call: &Call) -> Result<Shown> {
     let overview = call.console.overview().await;
-    let is_cut_off = call.console.history.cut_off().is_some();
-    let (level, sentence) = verdict::sentence(&overview, is_cut_off);
     let main = html! {
-        (call.block("verdict", verdict(level, &sentence, call.state.index)))
+        (health(call, &overview))
         (table(call, &overview))
         (call.block("facts", facts(&overview)))
         h2 id="next" { "Which node may I restart next?" }
@@ -92,8 +90,8 @@ pub fn table(call: &Call, overview: &Overview) -> Markup {
 fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let id = |what: &str| format!("{what}-{}", member.id);
     let (report, nodes) = (member.report.as_ref(), &call.state.nodes);
-    let free = disk_free(member);
-    let is_low = free.is_some_and(|free| free < DISK_LOW);
+    let free = report.and_then(|own| own.disk_free_percent());
+    let is_low = report.and_then(disk_space).is_some();
     let unknown = || "–".to_owned();
     html! {
         tr id=(call.row(id("node"))) {

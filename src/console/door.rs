@@ -116,7 +116,10 @@ impl Console {
         client: Client,
     ) -> HttpResponse {
         let Some(call) = request::Call::of(self, &request, &client).await else {
-            return login::needed(&self.service, &request, &client);
+            return match target {
+                Target::Live => live::logged_out(),
+                _ => login::needed(&self.service, &request, &client),
+            };
         };
         let is_form = *request.method() == Method::POST;
         match target {

@@ -1,12 +1,12 @@
 //! The last 15 minutes of a few figures, and since when this node has no contact with a majority.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError, Weak};
+use std::future::ready;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use tokio::time::{MissedTickBehavior, interval};
-
 use crate::base::clock::Timestamp;
+use crate::base::worker::{Next, RunResult, Worker};
 
 use super::Console;
 
@@ -71,17 +71,15 @@ impl Console {
     }
 }
 
-/// Notes the figures until the console ends.
-pub async fn sample(console: Weak<Console>) {
-    let mut rounds = interval(EVERY);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        rounds.tick().await;
-        let Some(console) = console.upgrade() else {
-            return;
-        };
-        console.history.add(console.now());
-    }
+/// Starts the worker that samples the figures for the charts.
+pub fn start_sampling(console: &Arc<Console>) {
+    let sampled = Arc::clone(console);
+    let sample = move || {
+        sampled.history.add(sampled.now());
+        ready(RunResult::Ok(Next::Idle))
+    };
+    let worker = Worker::per_node("console-charts").every(EVERY);
+    console.service.workers().spawn(worker, sample);
 }
 
 /// Notes when the contact with a majority ends, and when it comes back.

@@ -8,14 +8,14 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use bytes::Bytes;
 use futures_util::stream;
 use serde_json::json;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::Console;
 use super::fields::Fields;
@@ -31,8 +31,15 @@ const PACE: Duration = Duration::from_secs(1);
 const REST: u32 = 20;
 /// The most time between two looks: a node can fall silent without a log entry.
 const LOOK: Duration = Duration::from_secs(3);
-/// A proxy closes a connection that says nothing for long.
-const BEAT: Duration = Duration::from_secs(15);
+/// The longest silence. It keeps proxies from closing the stream, and `console.js` treats a stream
+/// without pings as lost.
+const PING_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The events besides updates. `console.js` has a listener for each.
+const PING: &str = "event: ping\ndata:\n\n";
+const LOGGED_OUT: &str = "event: out\ndata:\n\n";
+const NOT_LIVE: &str = "event: static\ndata:\n\n";
+const TOO_MANY_STREAMS: &str = "event: busy\ndata:\n\n";
 
 /// A page that somebody looks at.
 struct Watched {
@@ -44,7 +51,8 @@ struct Watched {
     values: HashMap<String, String>,
     rows: Vec<String>,
     index: u64,
-    took: Duration,
+    /// The earliest time for the next update.
+    due: Instant,
     sent: Instant,
     is_new: bool,
 }
@@ -59,7 +67,7 @@ pub fn stream(call: Call) -> HttpResponse {
     let path = call.query.get("page");
     let (name, query) = path.split_once('?').unwrap_or((path, ""));
     let Some(page) = pages::find(name.trim_start_matches("./")) else {
-        return response(StatusCode::NO_CONTENT).finish();
+        return last_event(NOT_LIVE);
     };
     let open = call.console.streams.fetch_add(1, Ordering::Relaxed);
     let watched = Watched {
@@ -68,14 +76,14 @@ pub fn stream(call: Call) -> HttpResponse {
         values: HashMap::new(),
         rows: Vec::new(),
         index: 0,
-        took: Duration::ZERO,
+        due: Instant::now(),
         sent: Instant::now(),
         is_new: true,
         console: call.console,
         viewer: call.viewer,
     };
     if open >= STREAMS_MAX {
-        return response(StatusCode::NO_CONTENT).finish();
+        return last_event(TOO_MANY_STREAMS);
     }
     let events = stream::unfold(Some(watched), |watched| async move {
         let mut watched = watched?;
@@ -88,6 +96,18 @@ pub fn stream(call: Call) -> HttpResponse {
         .streaming(Box::pin(events))
 }
 
+/// The answer to a stream without a valid login. A browser cannot see a redirect of a stream.
+pub fn logged_out() -> HttpResponse {
+    last_event(LOGGED_OUT)
+}
+
+/// A stream that ends after one event.
+fn last_event(event: &'static str) -> HttpResponse {
+    response(StatusCode::OK)
+        .content_type("text/event-stream")
+        .body(event)
+}
+
 impl Watched {
     /// The next event; `None` when the updates end.
     async fn next(&mut self) -> Option<String> {
@@ -97,6 +117,10 @@ impl Watched {
                 tokio::select! {
                     _ = stopping.wait_for(|stopping| *stopping) => return None,
                     () = self.changed() => {}
+                    () = sleep_until(self.sent + PING_INTERVAL) => {
+                        self.sent = Instant::now();
+                        return Some(PING.into());
+                    }
                 }
             }
             if *stopping.borrow() {
@@ -108,7 +132,7 @@ impl Watched {
                 .console
                 .viewer(&state, viewer.token.clone(), viewer.address);
             let Some(viewer) = viewer else {
-                return Some("event: out\ndata:\n\n".into());
+                return Some(LOGGED_OUT.into());
             };
             self.index = state.index;
             let call = Call {
@@ -125,23 +149,20 @@ impl Watched {
             super::layout::contact(&call);
             let begun = Instant::now();
             let is_shown = self.page.show(&call).await.is_ok();
-            self.took = begun.elapsed();
+            self.due = Instant::now() + PACE.max(begun.elapsed() * REST);
             let event = is_shown.then(|| self.difference(call.live.into_inner()));
             if let Some(event) = event.flatten() {
                 self.sent = Instant::now();
                 return Some(event);
-            }
-            if self.sent.elapsed() > BEAT {
-                self.sent = Instant::now();
-                return Some(": still here\n\n".into());
             }
         }
     }
 
     /// Waits until there may be something new.
     async fn changed(&self) {
-        sleep(PACE.max(self.took * REST)).await;
-        let _ = timeout(LOOK, self.console.service.applied(self.index + 1)).await;
+        sleep_until(self.due).await;
+        let applied = self.console.service.applied(self.index + 1);
+        let _ = timeout_at(self.due + LOOK, applied).await;
     }
 
     /// The values that have changed, as an event.

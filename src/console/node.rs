@@ -27,6 +27,8 @@ pub async fn show(call: &Call) -> Result<Shown> {
         h1 { (name(member)) " " small { (call.value("state", state(&overview, member))) } }
         (call.block("figures", figures(call, member)))
         (actions(call, &overview, member))
+        h2 { "Background tasks" }
+        (call.block("workers", workers(member)))
         h2 { "Last warnings" }
         @match warnings {
             None => p.empty { "The node does not answer." },
@@ -56,6 +58,29 @@ fn figures(call: &Call, member: &MemberStatus) -> Markup {
             }
             div { dt { "Id" } dd.mono { (member.id) } }
         }
+    }
+}
+
+fn workers(member: &MemberStatus) -> Markup {
+    let Some(report) = &member.report else {
+        return html! { p.empty { "The node is unreachable." } };
+    };
+    if report.workers.is_empty() {
+        return html! { p.empty { "This node runs an older release that does not report them." } };
+    }
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Task" } th.less { "Runs on" } th { "Last run" } th { "Last error" } } }
+            tbody { @for worker in &report.workers { tr {
+                td { (worker.name) }
+                td.quiet.less { @if worker.leader_only { "the leader" } @else { "every node" } }
+                td { @if let Some(at) = worker.last_run { (time(at)) } @else { "–" } }
+                td {
+                    @if let Some(since) = worker.failing_since { b.warn { "Failing since " (time(since)) ". " } }
+                    @if let Some((at, error)) = &worker.last_error { (time(*at)) " " (error) } @else { "–" }
+                }
+            } } }
+        } }
     }
 }
 

@@ -1,10 +1,9 @@
-//! The first page: is all well, what goes on, and what was done last.
+//! The first page: cluster health, current activity, and the latest changes.
 
 use maud::{Markup, html};
 
 use crate::actions::audit::Search;
 use crate::base::scopes::Area;
-use crate::cluster::Overview;
 
 use super::chart::chart;
 use super::fault::Result;
@@ -12,7 +11,7 @@ use super::history::Sample;
 use super::pages::Shown;
 use super::request::Call;
 use super::rights::described;
-use super::verdict::{self, Level};
+use super::verdict::health;
 use super::words::{number, time};
 use super::{audit, cluster};
 
@@ -41,30 +40,6 @@ pub async fn show(call: &Call) -> Result<Shown> {
         }
     };
     Ok(Shown::new("Overview", main))
-}
-
-/// Whether all is well, and what is not.
-fn health(call: &Call, overview: &Overview) -> Markup {
-    let console = &call.console;
-    let (level, sentence) = verdict::sentence(overview, console.history.cut_off().is_some());
-    html! {
-        (call.block("verdict", verdict(level, &sentence, call.state.index)))
-        (call.block("warnings", html! {
-            @for warning in verdict::warnings(console, overview) {
-                p.notice { span { (warning.text) " " @if call.may_open(&warning.link) { a href=(warning.link) { (warning.cure) } } } }
-            }
-        }))
-    }
-}
-
-pub fn verdict(level: Level, sentence: &str, index: u64) -> Markup {
-    html! {
-        h1.state {
-            span class={ "dot " (level.class()) } aria-hidden="true" {}
-            span { span.unseen { (level.word()) " " } (sentence) }
-            small { "entry " (number(index)) }
-        }
-    }
 }
 
 fn figures(call: &Call) -> Markup {

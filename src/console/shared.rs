@@ -74,7 +74,7 @@ impl Console {
             is_asking: AtomicBool::new(false),
             alone: Mutex::default(),
         });
-        tokio::spawn(super::history::sample(Arc::downgrade(&console)));
+        super::history::start_sampling(&console);
         tokio::spawn(super::history::watch_contact(Arc::downgrade(&console)));
         console
     }

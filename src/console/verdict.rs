@@ -1,42 +1,14 @@
-//! How the console shows whether all is well, and what operators should know besides.
+//! How the console shows the result of the health checks, and which node can be restarted next.
 
-use std::time::Duration;
+use maud::{Markup, html};
 
-use crate::base::clock::Timestamp;
 use crate::cluster::restart::{self, Candidate, Obstacle};
-use crate::cluster::verdict::{self, Seen};
+use crate::cluster::verdict::Problem;
 use crate::cluster::{MemberStatus, Overview};
+use crate::telemetry::health::{Check, Severity};
 
-use super::Console;
-use super::words::day;
-
-pub use crate::cluster::verdict::Level;
-
-/// A clock that is further from the time of the cluster is wrong, in milliseconds.
-const CLOCK_OFF: i64 = 2_000;
-/// A disk with less free space than this share is nearly full, in percent.
-pub const DISK_LOW: u64 = 10;
-/// So long before its end a certificate is warned of.
-const CERTIFICATE_SOON: Duration = Duration::from_secs(30 * 24 * 3600);
-
-impl Level {
-    pub fn class(self) -> &'static str {
-        match self {
-            Self::Good => "good",
-            Self::Warn => "warn",
-            Self::Bad => "bad",
-        }
-    }
-
-    /// For those who do not see the colour.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Good => "Good:",
-            Self::Warn => "Warning:",
-            Self::Bad => "Alarm:",
-        }
-    }
-}
+use super::request::Call;
+use super::words::number;
 
 /// The name of a node for people.
 pub fn name(member: &MemberStatus) -> String {
@@ -46,101 +18,60 @@ pub fn name(member: &MemberStatus) -> String {
 
 /// Adds the port to the names of nodes that run on one machine.
 pub fn tell_apart(overview: &mut Overview) {
-    let members = overview.members.iter();
-    let places = members.map(|one| (one.host.as_deref(), one.address.as_deref(), one.id));
-    let names = verdict::names(&places.collect::<Vec<_>>());
+    let names = overview.names();
     for (member, name) in overview.members.iter_mut().zip(names) {
         member.host = Some(name);
     }
 }
 
-/// The share of the disk that is free, in percent.
-pub fn disk_free(member: &MemberStatus) -> Option<u64> {
-    let [free, size] = member.report.as_ref()?.disk;
-    free.saturating_mul(100).checked_div(size)
+/// The headline, and below it every finding with a link to the page that helps with it.
+pub fn health(call: &Call, overview: &Overview) -> Markup {
+    let verdict = call.service().verdict(overview);
+    html! {
+        (call.block("verdict", html! {
+            h1.state {
+                span class={ "dot " (class(verdict.severity())) } aria-hidden="true" {}
+                span { (verdict.headline()) }
+                small { "entry " (number(call.state.index)) }
+            }
+        }))
+        (call.block("warnings", html! {
+            @for problem in &verdict.problems {
+                @let (severity, link) = (problem.finding.severity, details(problem));
+                p class={ "notice" @if severity == Severity::Critical { " bad" } } { span {
+                    b { (label(severity)) } " " (problem.text()) ". "
+                    @if call.may_open(&link) { a href=(link) { "Details" } }
+                } }
+            }
+        }))
+    }
 }
 
-/// Whether all is well.
-pub fn sentence(overview: &Overview, is_cut_off: bool) -> (Level, String) {
-    let seen = |member: &MemberStatus| Seen {
-        name: name(member),
-        voter: member.voter,
-        answers: member.report.is_some(),
-        lag: member.report.as_ref().map_or(0, |own| own.lag),
-        checksum: None,
-    };
-    let nodes: Vec<Seen> = overview.members.iter().map(seen).collect();
-    verdict::sentence(&nodes, is_cut_off)
+fn class(severity: Option<Severity>) -> &'static str {
+    match severity {
+        None => "good",
+        Some(Severity::Warning | Severity::Degraded) => "warn",
+        Some(Severity::Critical) => "bad",
+    }
 }
 
-/// A warning with the page that has its cure.
-pub struct Warning {
-    pub text: String,
-    pub cure: &'static str,
-    pub link: String,
+fn label(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Warning => "Warning:",
+        Severity::Degraded => "Degraded:",
+        Severity::Critical => "Critical:",
+    }
 }
 
-pub fn warnings(console: &Console, overview: &Overview) -> Vec<Warning> {
-    let mut warnings = Vec::new();
-    let mut warn = |text: String, cure, link: String| warnings.push(Warning { text, cure, link });
-    for member in &overview.members {
-        for text in faults(member) {
-            warn(text, "Look at it", format!("node?id={}", member.id));
-        }
+fn details(problem: &Problem) -> String {
+    let is = |check| problem.finding.is(check);
+    match &problem.node {
+        _ if is(Check::Webhooks) => "webhooks".into(),
+        _ if is(Check::LdapSync) => "directory".into(),
+        _ if is(Check::PendingRestart) => "settings".into(),
+        Some((id, _)) => format!("node?id={id}"),
+        None => "cluster".into(),
     }
-    let versions = overview
-        .members
-        .iter()
-        .filter_map(|member| member.report.as_ref());
-    let mut versions: Vec<&str> = versions.map(|own| own.version.as_str()).collect();
-    versions.sort_unstable();
-    versions.dedup();
-    if versions.len() > 1 {
-        let text = format!("The nodes run different versions: {}.", versions.join(", "));
-        warn(text, "Which to restart next", "cluster".into());
-    }
-    if let Some(key) = console.service.awaiting_restart() {
-        let link = super::fields::link("settings", &[("find", key)]);
-        warn(
-            format!("The new value of {key} waits for a restart."),
-            "Look at it",
-            link,
-        );
-    }
-    warnings
-}
-
-/// What is not well with one node.
-fn faults(member: &MemberStatus) -> Vec<String> {
-    let Some(own) = &member.report else {
-        return Vec::new(); // the first line says so
-    };
-    let (name, mut faults) = (name(member), Vec::new());
-    if let Some(free) = disk_free(member).filter(|free| *free < DISK_LOW) {
-        faults.push(format!("{name} has {free} % of its disk left."));
-    }
-    if own.clock_ahead.saturating_abs() > CLOCK_OFF {
-        let seconds = own.clock_ahead.saturating_abs() / 1000;
-        let side = if own.clock_ahead > 0 {
-            "ahead"
-        } else {
-            "behind"
-        };
-        faults.push(format!(
-            "The clock of {name} is {seconds} seconds {side}. The time of the others counts. Let it follow a time server."
-        ));
-    }
-    let soon = |end: &Timestamp| end.earlier(CERTIFICATE_SOON) <= Timestamp::now();
-    if let Some(end) = own.certificate_end.filter(soon) {
-        faults.push(format!(
-            "{name}: the certificate for XMPP clients ends on {}. After that they cannot connect.",
-            day(end)
-        ));
-    }
-    if own.draining {
-        faults.push(format!("{name} is drained and waits for its restart."));
-    }
-    faults
 }
 
 /// The node that can be restarted next, or why none can.

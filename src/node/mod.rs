@@ -196,15 +196,9 @@ impl Node {
             None => return Err(StartError::First("the state is gone".into())),
         };
         watch(&hearth, raft.clone(), actors);
-        tokio::spawn(archive::purge_old(Arc::downgrade(&hearth)));
+        start_workers(&hearth);
         tokio::spawn(crate::actions::jobs::carry_out(Arc::downgrade(&hearth)));
-        tokio::spawn(crate::actions::rooms::expire(Arc::downgrade(&hearth)));
-        tokio::spawn(crate::rest::webhooks::deliver(Arc::downgrade(&hearth)));
         tokio::spawn(crate::actions::files::keep_up(Arc::downgrade(&hearth)));
-        tokio::spawn(crate::actions::pubsub::move_old(Arc::downgrade(&hearth)));
-        tokio::spawn(crate::actions::directory::keep_renewing(Arc::downgrade(
-            &hearth,
-        )));
         let xmpp = if hearth.config().xmpp.enabled {
             Some(Xmpp::start(&hearth, ports.xmpp, updates)?)
         } else {
@@ -281,6 +275,17 @@ impl Node {
         drop(self.listener);
         closed
     }
+}
+
+/// Starts the background tasks of the service. They end when the Raft node is closed.
+fn start_workers(service: &Arc<Service>) {
+    service.start_health_checks();
+    service.start_key_usage();
+    archive::start_retention(service);
+    crate::actions::rooms::start_expiry(service);
+    crate::actions::pubsub::start_migration(service);
+    crate::actions::directory::start_sync(service);
+    crate::rest::webhooks::start_delivery(service);
 }
 
 /// The socket for the command line. Without it the node serves all the same.

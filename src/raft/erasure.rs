@@ -17,6 +17,7 @@ use super::ledgers::Ledgers;
 use super::marks;
 use super::storage::{LedgerReader, Op, Space};
 use super::writer::Writer;
+use crate::base::worker::{self, Next, RunResult, Task};
 use crate::state::messages::Erased;
 
 /// How many messages are deleted in one step.
@@ -26,28 +27,46 @@ const STEP: usize = 256;
 const PAUSE_FACTOR: u32 = 2;
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
-/// Deletes whatever is erased, for as long as the node runs.
-pub async fn delete_erased(
+/// Deletes whatever is erased.
+pub struct Eraser {
     ledgers: Ledgers,
     index: ArchiveIndex,
     writer: Writer,
-    mut messages: watch::Receiver<GivenUpMessages>,
-) {
-    let mut done = GivenUpMessages::default();
-    loop {
-        let latest = messages.borrow_and_update().clone();
-        let new = match latest.imports == done.imports {
-            true => latest.erased.since(&done.erased),
+    messages: watch::Receiver<GivenUpMessages>,
+    done: GivenUpMessages,
+}
+
+impl Eraser {
+    pub fn new(
+        ledgers: Ledgers,
+        index: ArchiveIndex,
+        writer: Writer,
+        messages: watch::Receiver<GivenUpMessages>,
+    ) -> Self {
+        Self {
+            ledgers,
+            index,
+            writer,
+            messages,
+            done: GivenUpMessages::default(),
+        }
+    }
+}
+
+impl Task for Eraser {
+    async fn run(&mut self) -> RunResult {
+        let latest = self.messages.borrow_and_update().clone();
+        let new = match latest.imports == self.done.imports {
+            true => latest.erased.since(&self.done.erased),
             false => latest.erased.clone(),
         };
-        if let Err(error) = delete_all(&ledgers, &index, &writer, &new).await {
-            tracing::warn!(%error, "erased messages are still on the disk; the next start deletes them");
-            return;
-        }
-        done = latest;
-        if messages.changed().await.is_err() {
-            return;
-        }
+        delete_all(&self.ledgers, &self.index, &self.writer, &new).await?;
+        self.done = latest;
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.messages).await;
     }
 }
 

@@ -2,9 +2,11 @@
 //!
 //! Until they are deleted they only take disk space.
 
+use std::future::pending;
 use std::io;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::watch;
 
@@ -12,26 +14,53 @@ use super::deletion::Deletion;
 use super::ledgers::Ledgers;
 use super::storage::{Order, Space};
 use super::writer::Writer;
+use crate::base::worker::{Next, RunResult, Task};
 
-/// Deletes whatever comes before `kept` in a space, for as long as the node runs.
-pub async fn delete_expired(
+/// Deletes whatever comes before the keys that are kept in a space.
+pub struct Expiry {
     ledgers: Ledgers,
-    space: Space,
-    mut kept: watch::Receiver<Range<u64>>,
-    writer: Writer,
-) {
-    let deletion = Deletion {
-        reader: Arc::new(ledgers.clone()),
-        writer,
-        space,
-    };
-    loop {
-        let first = kept.borrow_and_update().start;
-        ledgers.unkept().await;
-        match delete_some(&deletion, first).await {
-            Ok(true) => {}
-            Ok(false) if kept.wait_for(|range| range.start > first).await.is_ok() => {}
-            _ => return, // the next start deletes the rest
+    deletion: Deletion,
+    kept: watch::Receiver<Range<u64>>,
+    /// The first kept key at the last run.
+    first: u64,
+}
+
+impl Expiry {
+    pub fn new(
+        ledgers: Ledgers,
+        space: Space,
+        kept: watch::Receiver<Range<u64>>,
+        writer: Writer,
+    ) -> Self {
+        let deletion = Deletion {
+            reader: Arc::new(ledgers.clone()),
+            writer,
+            space,
+        };
+        Self {
+            ledgers,
+            deletion,
+            kept,
+            first: 0,
+        }
+    }
+}
+
+impl Task for Expiry {
+    async fn run(&mut self) -> RunResult {
+        self.first = self.kept.borrow_and_update().start;
+        self.ledgers.unkept().await;
+        Ok(match delete_some(&self.deletion, self.first).await? {
+            true => Next::After(Duration::ZERO), // the step has paused already
+            false => Next::Idle,
+        })
+    }
+
+    async fn woken(&mut self) {
+        let first = self.first;
+        let is_closed = self.kept.wait_for(|kept| kept.start > first).await.is_err();
+        if is_closed {
+            pending::<()>().await;
         }
     }
 }

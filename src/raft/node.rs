@@ -22,7 +22,9 @@ use super::storage::LedgerReader;
 use super::types::TypeConfig;
 use super::writer::Writer;
 use crate::actors::Replica;
+use crate::base::worker::Workers;
 use crate::state::Ledger;
+use crate::telemetry::health::Findings;
 
 /// openraft's handle for this node.
 pub type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;
@@ -52,6 +54,8 @@ pub(super) struct Inner<R: Replica> {
     pub peer_addresses: PeerAddresses,
     pub identity: Identity,
     pub writer: Writer,
+    pub workers: Workers,
+    pub findings: Findings,
     /// Empty once the node is closed.
     pub running: Mutex<Option<Running>>,
 }
@@ -80,6 +84,16 @@ impl<R: Replica> RaftNode<R> {
     /// Finds archived messages by their marks.
     pub fn archive_index(&self) -> &ArchiveIndex {
         &self.inner.index
+    }
+
+    /// The background tasks of this node, from all layers. [`RaftNode::close`] shuts them down.
+    pub fn workers(&self) -> &Workers {
+        &self.inner.workers
+    }
+
+    /// What the health checks of this node have found, from all layers.
+    pub fn findings(&self) -> &Findings {
+        &self.inner.findings
     }
 
     /// The bytes of uploaded files.
@@ -158,6 +172,7 @@ impl<R: Replica> RaftNode<R> {
         let Some(running) = self.inner.running.lock().await.take() else {
             return Ok(());
         };
+        self.inner.workers.shutdown().await;
         let shutdown = self.inner.raft.shutdown().await.map_err(io::Error::other);
         for task in &running.tasks {
             task.abort();

@@ -16,12 +16,12 @@ use super::address::Address;
 use super::compaction::{CompactionPolicy, LogGrowth};
 use super::data_dir::{DataDir, INDEX, OpenError};
 use super::election_hints::ElectionHints;
-use super::erasure::delete_erased;
-use super::expiry::delete_expired;
+use super::erasure::Eraser;
+use super::expiry::Expiry;
 use super::files::FileStore;
 use super::given_up::GivenUp;
 use super::identity::Identity;
-use super::index::{self, ArchiveIndex};
+use super::index::{ArchiveIndex, Indexer};
 use super::ledgers::Ledgers;
 use super::log_store::{LogStore, META_IDENTITY};
 use super::network::Network;
@@ -30,12 +30,14 @@ use super::peer_addresses::{PeerAddresses, member_addresses};
 use super::progress::Progress;
 use super::state_machine::{Dependencies, StateMachine};
 use super::storage::{Engine, Op, Space};
-use super::sweeper::delete_unused;
+use super::sweeper::PayloadSweeper;
 use super::types::{LogId, NodeId};
 use super::writer::Writer;
 use crate::actors::Replica;
+use crate::base::worker::{Worker, Workers};
 use crate::config::Store;
 use crate::state::Ledger;
+use crate::telemetry::health::Findings;
 use crate::wire::Dialer;
 
 /// The number of the node that creates a cluster. Other nodes are numbered by the log index of the
@@ -203,38 +205,10 @@ async fn start<R: Replica>(
         tokio::spawn(take_snapshots(raft.clone(), Arc::clone(&growth))),
         tokio::spawn(purge_log(raft.clone(), growth)),
         tokio::spawn(follow_membership(raft.clone(), peer_addresses.clone())),
-        tokio::spawn(index::keep_up(deps.index.clone(), deps.writer.clone())),
-        tokio::spawn(delete_expired(
-            deps.ledgers.clone(),
-            Space::Archive,
-            deps.index.archived(),
-            deps.writer.clone(),
-        )),
-        tokio::spawn(delete_expired(
-            deps.ledgers.clone(),
-            Space::Audit,
-            deps.given_up.audit.subscribe(),
-            deps.writer.clone(),
-        )),
-        tokio::spawn(delete_expired(
-            deps.ledgers.clone(),
-            Space::Changes,
-            deps.given_up.changes.subscribe(),
-            deps.writer.clone(),
-        )),
-        tokio::spawn(delete_erased(
-            deps.ledgers.clone(),
-            deps.index.clone(),
-            deps.writer.clone(),
-            deps.given_up.messages.subscribe(),
-        )),
-        tokio::spawn(delete_unused(
-            deps.ledgers.clone(),
-            deps.writer.clone(),
-            deps.payloads.subscribe(),
-            deps.replica.ledger_keys(Ledger::Payloads).end,
-        )),
     ];
+    let (metrics, me) = (raft.server_metrics(), identity.node_id);
+    let workers = Workers::new(move || metrics.borrow_watched().current_leader == Some(me));
+    start_ledger_workers(&workers, &deps);
     let running = Running { _lock: lock, tasks };
     let inner = Inner {
         raft,
@@ -248,6 +222,8 @@ async fn start<R: Replica>(
         peer_addresses,
         identity,
         writer: deps.writer,
+        workers,
+        findings: Findings::default(),
         running: Mutex::new(Some(running)),
     };
     let node = RaftNode {
@@ -259,6 +235,32 @@ async fn start<R: Replica>(
     }
     log_restored(&node, snapshot, since);
     Ok(node)
+}
+
+/// Starts the workers that index the ledgers and delete what the state no longer refers to.
+fn start_ledger_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
+    let (ledgers, writer, given_up) = (&deps.ledgers, &deps.writer, &deps.given_up);
+    let indexer = Indexer::new(deps.index.clone(), writer.clone());
+    workers.spawn(Worker::per_node("archive-index"), indexer);
+    for (name, space, kept) in [
+        ("archive-cleanup", Space::Archive, deps.index.archived()),
+        ("audit-cleanup", Space::Audit, given_up.audit.subscribe()),
+        (
+            "changes-cleanup",
+            Space::Changes,
+            given_up.changes.subscribe(),
+        ),
+    ] {
+        let expiry = Expiry::new(ledgers.clone(), space, kept, writer.clone());
+        workers.spawn(Worker::per_node(name), expiry);
+    }
+    let erased = given_up.messages.subscribe();
+    let eraser = Eraser::new(ledgers.clone(), deps.index.clone(), writer.clone(), erased);
+    workers.spawn(Worker::per_node("message-erasure"), eraser);
+    let known = deps.replica.ledger_keys(Ledger::Payloads).end;
+    let used = deps.payloads.subscribe();
+    let sweeper = PayloadSweeper::new(ledgers.clone(), writer.clone(), used, known);
+    workers.spawn(Worker::per_node("payload-sweeper"), sweeper);
 }
 
 /// Writes the identity to the log first and to its file then. So the file never names a log that

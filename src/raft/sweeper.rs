@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use super::ledgers::Ledgers;
 use super::storage::{LedgerReader, Op, Order, Space};
 use super::writer::Writer;
+use crate::base::worker::{self, Next, RunResult, Task};
 
 /// How many payloads are read in one step. Each may have some hundred kilobytes.
 const STEP: usize = 16;
@@ -38,25 +39,50 @@ pub struct UsedPayloads {
     pub end: u64,
 }
 
-/// Deletes whatever the newest snapshot does not refer to, for as long as the node runs. `known` is
-/// the end of the ledger at the start.
-pub async fn delete_unused(
-    ledgers: Ledgers,
-    writer: Writer,
-    mut snapshots: watch::Receiver<UsedPayloads>,
-    known: u64,
-) {
-    let mut sweeper = Sweeper {
-        ledgers,
-        writer,
-        next_old: 0,
-        first_new: known,
-    };
-    while snapshots.changed().await.is_ok() {
-        let used = snapshots.borrow_and_update().clone();
-        if sweeper.follow(&used).await.is_err() {
-            return; // the next start deletes the rest
+/// Deletes whatever the newest snapshot does not refer to.
+pub struct PayloadSweeper {
+    sweeper: Sweeper,
+    snapshots: watch::Receiver<UsedPayloads>,
+    /// Whether there is a snapshot that has not been swept for.
+    is_due: bool,
+}
+
+impl PayloadSweeper {
+    /// `known` is the end of the ledger at the start.
+    pub fn new(
+        ledgers: Ledgers,
+        writer: Writer,
+        snapshots: watch::Receiver<UsedPayloads>,
+        known: u64,
+    ) -> Self {
+        let sweeper = Sweeper {
+            ledgers,
+            writer,
+            next_old: 0,
+            first_new: known,
+        };
+        Self {
+            sweeper,
+            snapshots,
+            is_due: false,
         }
+    }
+}
+
+impl Task for PayloadSweeper {
+    async fn run(&mut self) -> RunResult {
+        if !self.is_due {
+            return Ok(Next::Skipped);
+        }
+        let used = self.snapshots.borrow_and_update().clone();
+        self.sweeper.follow(&used).await?;
+        self.is_due = false;
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.snapshots).await;
+        self.is_due = true;
     }
 }
 

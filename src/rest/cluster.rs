@@ -6,7 +6,10 @@ use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
 use crate::base::clock::Timestamp;
+use crate::base::worker::WorkerStatus;
+use crate::cluster::verdict::{Problem, Verdict};
 use crate::cluster::{MemberStatus, Overview, Upgrade};
+use crate::telemetry::health::Severity;
 
 use super::request::error::{ApiError, Result};
 use super::request::{Answer, Call};
@@ -14,7 +17,8 @@ use super::request::{Answer, Call};
 /// `GET /hearth/v1/cluster`
 pub async fn overview(call: Call) -> Result<Answer> {
     let overview = look(&call).await;
-    Ok(Answer::json(StatusCode::OK, &whole(&overview)))
+    let verdict = call.service.verdict(&overview);
+    Ok(Answer::json(StatusCode::OK, &whole(&overview, &verdict)))
 }
 
 /// `GET /hearth/v1/cluster/nodes`
@@ -69,7 +73,7 @@ fn number(call: &Call, text: &str) -> Result<u64> {
         .map_err(|_| ApiError::illegal("A node is named by its number", &call.path))
 }
 
-fn whole(overview: &Overview) -> Value {
+fn whole(overview: &Overview, verdict: &Verdict) -> Value {
     let voters = |voter: bool| {
         overview
             .members
@@ -97,6 +101,47 @@ fn whole(overview: &Overview) -> Value {
         "format": overview.format,
         "nextFormat": overview.next_format().map(next_format),
         "nodes": members(overview),
+        "health": health(verdict),
+        "workers": workers(overview),
+    })
+}
+
+fn health(verdict: &Verdict) -> Value {
+    let finding = |problem: &Problem| {
+        json!({
+            "check": problem.finding.check,
+            "severity": problem.finding.severity.name(),
+            "node": problem.node.as_ref().map(|(id, _)| id),
+            "message": problem.text(),
+        })
+    };
+    json!({
+        "status": verdict.severity().map_or("ok", Severity::name),
+        "healthy": verdict.is_healthy(),
+        "summary": verdict.headline(),
+        "findings": verdict.problems.iter().map(finding).collect::<Value>(),
+    })
+}
+
+/// The background tasks of all nodes that have answered.
+fn workers(overview: &Overview) -> Value {
+    let workers = overview.members.iter().flat_map(|member| {
+        let workers = member.report.iter().flat_map(|report| &report.workers);
+        workers.map(|status| worker(member.id, status))
+    });
+    workers.collect()
+}
+
+fn worker(node: u64, status: &WorkerStatus) -> Value {
+    let (last_error_at, last_error) = status.last_error.clone().unzip();
+    json!({
+        "node": node,
+        "name": status.name,
+        "leaderOnly": status.leader_only,
+        "lastRunDate": status.last_run.map(Timestamp::millis),
+        "failingSinceDate": status.failing_since.map(Timestamp::millis),
+        "lastErrorDate": last_error_at.map(Timestamp::millis),
+        "lastError": last_error,
     })
 }
 

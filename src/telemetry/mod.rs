@@ -2,6 +2,7 @@
 //!
 //! Secrets are masked by their own types, so they cannot reach the log.
 
+pub mod health;
 pub mod journal;
 pub mod metrics;
 mod rate_limit;

@@ -18,9 +18,7 @@ use webpki::{EndEntityCert, KeyUsage};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Domain;
 use crate::http::local;
-
-/// How long before its end a certificate is warned of.
-pub const SOON: Duration = Duration::from_secs(30 * 24 * 3600);
+use crate::telemetry::health::{Severity, expires_soon};
 
 /// Why a certificate cannot be used: the file, the cause, and what to do.
 #[derive(Debug, thiserror::Error)]
@@ -69,14 +67,24 @@ pub struct Certificate {
 /// Why clients refuse a certificate, or soon will.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Trouble {
-    #[error("the certificate for XMPP clients ended on {}, so they refuse it: put a new one into {}", day(*.0), .1.display())]
+    #[error("the XMPP certificate expired on {}, so clients reject it; replace {}", day(*.0), .1.display())]
     Ended(Timestamp, PathBuf),
-    #[error("the certificate for XMPP clients ends on {}: put a new one into {} before that", day(*.0), .1.display())]
+    #[error("the XMPP certificate expires on {}; replace {} before then", day(*.0), .1.display())]
     EndsSoon(Timestamp, PathBuf),
-    #[error("the certificate for XMPP clients in {} is not valid yet: is the clock of this machine right?", .0.display())]
+    #[error("the XMPP certificate in {} is not valid yet, so clients reject it; check the system clock", .0.display())]
     TooEarly(PathBuf),
-    #[error("the certificate in {} is not for {}, so XMPP clients refuse it", .1.display(), .0)]
+    #[error("the XMPP certificate in {} does not match the domain {}, so clients reject it", .1.display(), .0)]
     OtherDomain(Domain, PathBuf),
+}
+
+impl Trouble {
+    pub fn severity(&self) -> Severity {
+        match self {
+            Self::Ended(..) | Self::TooEarly(_) => Severity::Critical,
+            // Clients may have pinned the certificate, or reach the node through a TLS proxy.
+            Self::EndsSoon(..) | Self::OtherDomain(..) => Severity::Warning,
+        }
+    }
 }
 
 fn day(at: Timestamp) -> String {
@@ -115,6 +123,16 @@ impl Certificate {
         })
     }
 
+    /// When its validity begins.
+    fn start(&self) -> Option<Timestamp> {
+        match self.judged_at(Duration::ZERO)? {
+            webpki::Error::CertNotValidYet { not_before, .. } => {
+                Some(Timestamp(0).later(Duration::from_secs(not_before.as_secs())))
+            }
+            _ => None,
+        }
+    }
+
     /// When clients begin to refuse it.
     pub fn end(&self) -> Option<Timestamp> {
         let never = Duration::from_secs(u32::MAX.into()) * 100;
@@ -141,7 +159,7 @@ impl Certificate {
         if let Some(domain) = domain.filter(|domain| !self.is_for(domain)) {
             return Some(Trouble::OtherDomain(domain.clone(), file()));
         }
-        let end = end.filter(|end| end.earlier(SOON) <= now)?;
+        let end = end.filter(|end| expires_soon(self.start(), *end, now))?;
         Some(Trouble::EndsSoon(end, file()))
     }
 
@@ -197,6 +215,7 @@ mod tests {
         let certificate = Certificate::read(&cert, &key).unwrap();
         let end = Timestamp(1_767_225_600_000); // 2026-01-01
         assert_eq!(certificate.end(), Some(end));
+        assert_eq!(certificate.start(), Some(end.earlier(DAY * 731)));
         let [right, wrong] =
             ["example.org", "example.com"].map(|name| Domain::parse(name).unwrap());
         let trouble =
@@ -212,7 +231,7 @@ mod tests {
         assert_eq!(trouble(&wrong, 31), Some(other));
         let said = Trouble::Ended(end, cert).to_string();
         assert!(
-            said.contains("ended on 2026-01-01") && said.contains("cert.pem"),
+            said.contains("expired on 2026-01-01") && said.contains("cert.pem"),
             "{said}"
         );
     }

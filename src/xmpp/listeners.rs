@@ -144,7 +144,7 @@ impl Xmpp {
         let server = Arc::new(Server::new(service, tls, port, runtime.clone()));
         runtime.spawn(dispatcher::run(Arc::clone(&server), updates));
         runtime.spawn(routing::receive(Arc::clone(&server)));
-        runtime.spawn(upkeep::run(Arc::clone(&server)));
+        upkeep::start(&server, &runtime);
         runtime.spawn(upkeep::leave_when_cut_off(Arc::clone(&server)));
         for (listener, way) in listeners.clients {
             listener.set_nonblocking(true)?;

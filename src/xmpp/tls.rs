@@ -147,7 +147,7 @@ impl Tls {
             cert,
             key,
         };
-        tls.refresh();
+        tls.check_validity();
         Ok(tls)
     }
 
@@ -164,34 +164,35 @@ impl Tls {
         self.shown.load().https.tls.clone()
     }
 
-    /// Reads the certificate again if its files have changed. One that cannot be used changes
-    /// nothing. Warns each day of one that clients refuse, or soon will.
-    pub fn refresh(&self) {
+    /// Reads the certificate again if its files have changed since they were last read.
+    ///
+    /// # Errors
+    /// The files cannot be used. Clients keep getting the previous certificate.
+    pub fn reload(&self) -> Result<(), CertificateError> {
         let now = changed(&self.cert, &self.key);
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if now.is_some() && now != seen.changed {
-            seen.changed = now;
-            match Shown::read(&self.cert, &self.key) {
-                Ok(new) => {
-                    self.shown.store(Arc::new(new));
-                    seen.warned = None;
-                    tracing::info!(file = %self.cert.display(), "XMPP clients get a new certificate");
-                }
-                Err(error) => {
-                    tracing::error!(%error, "the new certificate for XMPP clients cannot be used; the old one stays");
-                }
-            }
+        if now.is_none() || now != seen.changed {
+            seen.changed = None; // until they are read
+            self.shown
+                .store(Arc::new(Shown::read(&self.cert, &self.key)?));
+            (seen.changed, seen.warned) = (now, None);
+            tracing::info!(file = %self.cert.display(), "XMPP clients get a new certificate");
         }
-        if seen.warned.is_some_and(|warned| warned.elapsed() < WARNING) {
-            return;
-        }
+        Ok(())
+    }
+
+    /// Why clients refuse the certificate in use, or soon will. Logs that once a day.
+    pub fn check_validity(&self) -> Option<Trouble> {
         let shown = self.shown.load();
         let certificate = &shown.certificate;
         metrics::CERTIFICATE_END.set(certificate.end());
-        if let Some(trouble) = certificate.trouble(Some(&self.domain), Timestamp::now()) {
+        let trouble = certificate.trouble(Some(&self.domain), Timestamp::now())?;
+        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        if seen.warned.is_none_or(|warned| warned.elapsed() >= WARNING) {
             seen.warned = Some(Instant::now());
             tracing::warn!("{trouble}");
         }
+        Some(trouble)
     }
 }
 
@@ -262,11 +263,11 @@ mod tests {
         let (cert, key) = make(&domain).unwrap();
         write(&dir.path().join(KEY), &key).unwrap();
         write(&dir.path().join(CERT), &cert).unwrap();
-        tls.refresh();
+        tls.reload().unwrap();
         assert_ne!(shown(&tls), first);
         let second = shown(&tls);
         write(&dir.path().join(CERT), "no certificate").unwrap();
-        tls.refresh();
+        assert!(tls.reload().is_err() && tls.reload().is_err());
         assert_eq!(shown(&tls), second);
     }
 }

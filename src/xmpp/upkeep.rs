@@ -3,46 +3,70 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::runtime::Handle;
+use tokio::time::timeout;
 
 use super::clients::Client;
 use super::ns;
 use super::outbox::Outgoing;
 use super::server::Server;
 use super::stream::{Element, StanzaText, StreamCondition, StreamError};
-use crate::actions::{Service, properties};
+use crate::actions::{Service, ServiceError, properties};
 use crate::base::ids;
+use crate::base::worker::{Next, RunResult, Worker};
 use crate::state::sessions::Activity;
+use crate::telemetry::health::Check;
 
 /// How often clients are looked at. The API shows their last activity with this delay.
 const ROUND: Duration = Duration::from_secs(10);
+/// How often the certificate files are checked for changes.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 /// Sessions in one entry of the log.
 const TOGETHER: usize = 1000;
 /// Property: after how many milliseconds of silence a client is dropped; -1 is never.
 const IDLE: &str = "xmpp.client.idle";
 
-/// Looks after the clients until the node stops.
-pub async fn run(server: Arc<Server>) {
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        rounds.tick().await;
-        server.tls.refresh();
-        let clients = server.clients.all();
-        drop_silent(&server.service, &clients);
-        let news: Vec<_> = clients.iter().filter_map(|client| client.news()).collect();
-        tell(&server, news).await;
+/// Starts the workers of the XMPP server on its runtime.
+pub fn start(server: &Arc<Server>, runtime: &Handle) {
+    let _inside = runtime.enter();
+    let workers = server.service.workers();
+    let (sessions, tls) = (Arc::clone(server), Arc::clone(server));
+    let worker = Worker::per_node("xmpp-sessions").every(ROUND);
+    workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
+    let worker = Worker::per_node("certificate-reload").every(RELOAD_INTERVAL);
+    workers.spawn(worker, move || std::future::ready(reload_certificate(&tls)));
+}
+
+async fn check_sessions(server: Arc<Server>) -> RunResult {
+    let clients = server.clients.all();
+    drop_silent(&server.service, &clients);
+    let news: Vec<_> = clients.iter().filter_map(|client| client.news()).collect();
+    tell(&server, news).await?;
+    Ok(Next::Idle)
+}
+
+fn reload_certificate(server: &Server) -> RunResult {
+    let reloaded = server.tls.reload();
+    let findings = server.service.findings();
+    match server.tls.check_validity() {
+        Some(trouble) => {
+            findings.report(Check::Certificate, trouble.severity(), trouble.to_string())
+        }
+        None => findings.clear(Check::Certificate),
     }
+    reloaded.map_err(|error| format!("{error}; the previous certificate stays in use"))?;
+    Ok(Next::Idle)
 }
 
 /// Tells the others what clients have done.
-pub async fn tell(server: &Server, news: Vec<Activity>) {
+///
+/// # Errors
+/// The cluster is unavailable.
+pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceError> {
     for batch in news.chunks(TOGETHER) {
-        if let Err(error) = server.service.touch_sessions(batch.to_vec()).await {
-            tracing::debug!(%error, "the last activity of clients is not stored");
-            break;
-        }
+        server.service.touch_sessions(batch.to_vec()).await?;
     }
+    Ok(())
 }
 
 /// Asks clients that have been silent for half the time whether they are there, and drops those

@@ -126,7 +126,7 @@ fn the_commands_show_and_change_the_cluster() {
         }
     });
     assert!(
-        shown.starts_with("All 3 nodes agree. One may fail.\n"),
+        shown.starts_with("Healthy") && shown.contains(": 3 of 3 nodes in sync. Tolerates 1 failure.\n"),
         "{shown}"
     );
     assert!(
@@ -195,7 +195,7 @@ fn the_commands_show_and_change_the_cluster() {
     let (is_well, said) = hearth(&cluster, next, &["status"], SECRET);
     let first = said.lines().next().unwrap_or_default();
     assert!(
-        !is_well && first.ends_with("does not answer. No other may fail."),
+        !is_well && first.ends_with("is unreachable. Tolerates no failures."),
         "{said}"
     );
     wait_for(

@@ -31,6 +31,9 @@ tests:
       - {series: 'process_max_fds{instance="a"}', values: 1000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -100000x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 500x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="members"}', values: 0x60 3 0x59}
+      - {series: 'hearth_health_check_severity{instance="a", check="versions"}', values: 0x50 1x20 0x48}
+      - {series: 'hearth_health_check_severity{instance="a", check="certificate"}', values: 0x120}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30m}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 65m}
@@ -39,7 +42,7 @@ tests:
   - name: Each alert is raised by what it is about
     interval: 1m
     input_series:
-      - {series: 'hearth_build_info{instance="gone"}', values: 1x10}
+      - {series: 'hearth_build_info{job="gone", instance="gone"}', values: 1x10}
       - {series: 'hearth_build_info{instance="a"}', values: 1x120}
       - {series: 'hearth_cluster_in_contact{instance="cut off"}', values: 0x120}
       - {series: 'hearth_cluster_in_contact{instance="a"}', values: 1x120}
@@ -62,16 +65,30 @@ tests:
       - {series: 'hearth_last_backup_time_seconds{instance="a"}', values: -200000x120}
       - {series: 'hearth_last_backup_time_seconds{instance="b"}', values: -200000x120}
       - {series: 'hearth_webhook_delay_seconds{instance="a", webhook="7"}', values: 0+60x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="members"}', values: 3x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="clock"}', values: 1x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="webhooks"}', values: 1x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="ldap_sync"}', values: 1x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="workers"}', values: 1x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="file_replication"}', values: 2x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="divergence"}', values: 3x120}
+      - {series: 'hearth_health_check_severity{instance="a", check="certificate"}', values: 0x120}
+      - {series: 'hearth_health_check_severity{instance="b", check="certificate"}', values: 1x120}
     promql_expr_test:
-      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+      - expr: 'count by (alertname, instance, check) (ALERTS{alertstate="firing"})'
         eval_time: 1h
         exp_samples:
-          - {labels: '{alertname="HearthNodeUnreachable", instance="gone"}', value: 1}
+          - {labels: '{alertname="HearthNodeUnreachable"}', value: 1}
+          - {labels: '{alertname="HearthDown"}', value: 1}
+          - {labels: '{alertname="HearthLdapSyncFailing"}', value: 1}
+          - {labels: '{alertname="HearthHealthWarning", check="workers"}', value: 1}
+          - {labels: '{alertname="HearthHealthWarning", check="file_replication"}', value: 1}
+          - {labels: '{alertname="HearthHealthCritical", check="divergence"}', value: 1}
           - {labels: '{alertname="HearthNotServing", instance="cut off"}', value: 1}
-          - {labels: '{alertname="HearthNoNodeToSpare", instance="a"}', value: 1}
+          - {labels: '{alertname="HearthNoNodeToSpare"}', value: 1}
           - {labels: '{alertname="HearthLeaderChangesOften", instance="a"}', value: 1}
           - {labels: '{alertname="HearthFollowerLags", instance="a"}', value: 1}
-          - {labels: '{alertname="HearthClockWrong", instance="a"}', value: 1}
+          - {labels: '{alertname="HearthClockWrong"}', value: 1}
           - {labels: '{alertname="HearthDiskSlow", instance="a"}', value: 1}
           - {labels: '{alertname="HearthDiskFullSoon", instance="a"}', value: 1}
           - {labels: '{alertname="HearthRestartsOften", instance="a"}', value: 1}
@@ -80,4 +97,27 @@ tests:
           - {labels: '{alertname="HearthFewFileDescriptors", instance="a"}', value: 1}
           - {labels: '{alertname="HearthBackupOld"}', value: 1}
           - {labels: '{alertname="HearthWebhookFails"}', value: 1}
-          - {labels: '{alertname="HearthCertificateEndsSoon", instance="a"}', value: 1}
+          - {labels: '{alertname="HearthCertificateEndsSoon"}', value: 1}
+
+  - name: A pod that comes back with another address raises no alert
+    interval: 1m
+    input_series:
+      - {series: 'hearth_build_info{job="pods", instance="10.0.0.5:9090"}', values: 1x9 stale}
+      - {series: 'hearth_build_info{job="pods", instance="10.0.0.9:9090"}', values: _x10 1x120}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2h}
+
+  - name: Failing LDAP syncs of an older leader, and a cluster of two voters, raise their alerts
+    interval: 1m
+    input_series:
+      - {series: 'hearth_directory_renewals_total{instance="a", result="failed"}', values: 0+1x120}
+      - {series: 'hearth_directory_renewals_total{instance="a", result="success"}', values: 7x120}
+      - {series: 'hearth_raft_voters{instance="a"}', values: 2x120}
+      - {series: 'hearth_cluster_in_contact{instance="a"}', values: 1x120}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="HearthLdapSyncFailing"}', value: 1}
+          - {labels: '{alertname="HearthNoNodeToSpare"}', value: 1}

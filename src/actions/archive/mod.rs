@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 pub use self::ids::ArchiveIds;
 pub use self::person::{Archive, Found};
 use self::reader::Reader;
-pub use self::retention::purge_old;
+pub use self::retention::start_retention;
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::state::messages::Archived;

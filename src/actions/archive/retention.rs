@@ -1,50 +1,43 @@
 //! Purges the oldest messages from the archive: those that are older than the configuration says,
-//! and those beyond its number. Old files, audit entries and changes go in the same round.
+//! and those beyond its number. Old files, audit entries and changes expire on the same schedule.
 
 use std::io;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
-
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::reader::end_before;
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
+use crate::base::worker::{Next, Worker};
 use crate::state::messages::{Command as Messages, JUMP};
 use crate::state::{Command, Ledger};
 
-const ROUND: Duration = Duration::from_secs(3600);
+const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How far the clock may be ahead of the newest messages.
 const DOUBT: Duration = Duration::from_millis(JUMP.unsigned_abs());
 
-/// Purges once an hour whenever this node leads, until it stops.
-pub async fn purge_old(service: Weak<Service>) {
+/// Starts one worker for each kind of data, so that a failure of one delays no other.
+pub fn start_retention(service: &Arc<Service>) {
     let began = Instant::now();
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        rounds.tick().await;
-        let Some(service) = service.upgrade() else {
-            return;
-        };
-        if !service.parts.gauges.read().leads {
-            continue;
-        }
-        let time = service.earliest_time(began.elapsed());
-        if let Err(error) = service.purge_archive(time).await {
-            tracing::warn!(%error, "old messages cannot be purged");
-        }
-        if let Err(error) = service.expire_files(time).await {
-            tracing::warn!(%error, "old files cannot be removed");
-        }
-        if let Err(error) = service.expire_audit(time).await {
-            tracing::warn!(%error, "old audit entries cannot expire");
-        }
-        if let Err(error) = service.expire_changes(time).await {
-            tracing::warn!(%error, "old changes cannot expire");
-        }
-    }
+    let hourly = |name| Worker::leader_only(name).every(RETENTION_INTERVAL);
+    let now = move |service: &Service| service.earliest_time(began.elapsed());
+    service.spawn_worker(hourly("archive-retention"), move |service| async move {
+        service.purge_archive(now(&service)).await?;
+        Ok(Next::Idle)
+    });
+    service.spawn_worker(hourly("file-retention"), move |service| async move {
+        service.expire_files(now(&service)).await?;
+        Ok(Next::Idle)
+    });
+    service.spawn_worker(hourly("audit-retention"), move |service| async move {
+        service.expire_audit(now(&service)).await?;
+        Ok(Next::Idle)
+    });
+    service.spawn_worker(hourly("changes-retention"), move |service| async move {
+        service.expire_changes(now(&service)).await?;
+        Ok(Next::Idle)
+    });
 }
 
 impl Service {

@@ -14,6 +14,7 @@ mod logins;
 mod person;
 mod renewal;
 mod settings;
+mod sync_worker;
 mod template;
 
 use std::io;
@@ -27,8 +28,9 @@ use super::{Service, ServiceError};
 use crate::ldap::{self, Connection, LdapError, Server};
 
 pub use check::Check;
-pub use renewal::{Summary, keep_renewing};
+pub use renewal::Summary;
 use settings::Settings;
+pub use sync_worker::start_sync;
 
 /// How many passwords are checked there at once.
 const AT_ONCE: usize = 64;

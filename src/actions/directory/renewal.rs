@@ -3,12 +3,10 @@
 //! Nothing is written if nothing has changed.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::time::Duration;
 
 use serde::Serialize;
-use sha2::{Digest, Sha256};
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::guard::is_odd;
 use super::settings::Settings;
@@ -21,13 +19,7 @@ use crate::base::jid::Localpart;
 use crate::ldap::{self, Connection, LdapError};
 use crate::state::users::{Command as User, Entry, Person, Renewal};
 use crate::state::{Authority, Command, State};
-use crate::telemetry::metrics;
 
-/// How often it is looked whether a renewal is due. Whoever sets several properties is given that
-/// time.
-const ROUND: Duration = Duration::from_secs(5);
-/// When it is tried again after a failure.
-const AGAIN: Duration = Duration::from_secs(60);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How many people, and about how many bytes of them, are in one command.
 const TOGETHER: usize = 256;
@@ -65,66 +57,6 @@ impl Summary {
             self.reasons.push(why);
         }
     }
-}
-
-/// Renews whenever that is due and this node leads, until it stops.
-pub async fn keep_renewing(service: Weak<Service>) {
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut known, mut next) = (None, Instant::now());
-    loop {
-        rounds.tick().await;
-        let Some(service) = service.upgrade() else {
-            return;
-        };
-        let state = service.local();
-        if !state.properties.has_directory() || !service.parts.gauges.read().leads {
-            known = None;
-            continue;
-        }
-        let settings = Some(fingerprint(&state));
-        if settings != known {
-            known = settings;
-            next = Instant::now();
-            continue;
-        }
-        if Instant::now() < next {
-            continue;
-        }
-        let pause = match service.renew_directory(None, false).await {
-            Ok(summary) => {
-                for held in &summary.held {
-                    tracing::warn!("{held}");
-                }
-                match summary.held.is_empty() {
-                    true => metrics::Renewal::Success.count(),
-                    false => metrics::Renewal::Held.count(),
-                }
-                let minutes = number(&state, "ldap.renewal.minutes").unwrap_or(5);
-                Duration::from_secs(60 * minutes.clamp(1, 1440).unsigned_abs())
-            }
-            Err(error) => {
-                tracing::warn!(%error, "people and groups of the directory cannot be renewed");
-                metrics::Renewal::Failed.count();
-                AGAIN
-            }
-        };
-        next = Instant::now() + pause;
-    }
-}
-
-/// Changes with every property about the directory.
-fn fingerprint(state: &State) -> [u8; 32] {
-    let mut digest = Sha256::new();
-    let own = state
-        .properties
-        .iter()
-        .filter(|(key, _)| key.starts_with("ldap."));
-    for text in own.flat_map(|(key, stored)| [key, &stored.value]) {
-        digest.update((text.len() as u64).to_be_bytes());
-        digest.update(text);
-    }
-    digest.finalize().into()
 }
 
 /// A renewal that is under way.

@@ -26,7 +26,7 @@ use super::{AuditText, Caller, Service, ServiceError};
 
 pub use access::shows_avatar;
 pub use bookmarks::{BOOKMARK_LIST, Reader};
-pub use moving::move_old;
+pub use moving::start_migration;
 pub use photo::Photo;
 pub use room_vcards::{has_vcards, pictures_of};
 

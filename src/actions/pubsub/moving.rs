@@ -3,44 +3,34 @@
 //!
 //! Whoever needs them earlier moves them himself: see [`Service::settle`].
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::bookmarks::BOOKMARK_LIST;
 use super::is_on;
 use crate::actions::{Service, ServiceError};
 use crate::base::jid::Localpart;
+use crate::base::worker::{Next, Worker};
 use crate::state::State;
 
-/// How often it is looked whether this node has to do it.
-const ROUND: Duration = Duration::from_secs(2);
+/// How often the leader checks whether the cluster writes format 2.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How many accounts are looked up at a time.
 const TOGETHER: usize = 100;
 
-/// Moves everything once this node leads, and ends then. Another one that leads later finds nothing
-/// left.
-pub async fn move_old(service: Weak<Service>) {
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        rounds.tick().await;
-        let Some(service) = service.upgrade() else {
-            return;
-        };
-        let is_due = service.parts.gauges.read().leads && is_on(&service.local());
-        if is_due {
-            match service.move_all().await {
-                Ok(0) => return,
-                Ok(moved) => {
-                    tracing::info!(moved, "bookmarks and photos are where newer clients look");
-                    return;
-                }
-                Err(error) => tracing::debug!(%error, "bookmarks and photos wait to be moved"),
-            }
+/// Starts the worker that moves everything once. A later leader finds nothing left.
+pub fn start_migration(service: &Arc<Service>) {
+    let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
+    service.spawn_worker(worker, |service| async move {
+        if !is_on(&service.local()) {
+            return Ok(Next::Skipped);
         }
-    }
+        let moved = service.move_all().await?;
+        if moved > 0 {
+            tracing::info!(moved, "bookmarks and photos are where newer clients look");
+        }
+        Ok(Next::Done)
+    });
 }
 
 impl Service {

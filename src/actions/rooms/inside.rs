@@ -1,13 +1,12 @@
 //! What clients do in chat rooms (XEP-0045).
 
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::time::{MissedTickBehavior, interval};
 
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid};
+use crate::base::worker::{Next, Worker};
 use crate::state::affiliations::Affiliation;
 use crate::state::rooms::{
     Address, Change, Command as Chat, Entrant, Password, Registration, Role, Room, Settings,
@@ -22,7 +21,7 @@ const WAITING: i64 = 10 * 60 * 1000;
 /// How long the others in a room are not told that such an occupant has left, in milliseconds.
 const AWAY: i64 = 60 * 1000;
 /// How often the leader looks for those who have waited long enough.
-const ROUND: Duration = Duration::from_secs(10);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(10);
 /// How many messages the history of a room keeps.
 const HISTORY: u32 = 25;
 /// The most occupants of a room that a client has made, unless its owner says otherwise.
@@ -211,25 +210,16 @@ impl Service {
     }
 }
 
-/// Gives up lost occupants, and ends rooms that wait for them in vain, whenever this node leads, until
-/// it stops.
-pub async fn expire(service: Weak<Service>) {
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        rounds.tick().await;
-        let Some(service) = service.upgrade() else {
-            return;
+/// Starts the worker that removes occupants of failed nodes, and ends the rooms that waited for them.
+pub fn start_expiry(service: &Arc<Service>) {
+    let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
+    service.spawn_worker(worker, |service| async move {
+        let Some(command) = overdue(&service.local(), Timestamp::now()) else {
+            return Ok(Next::Idle);
         };
-        while service.parts.gauges.read().leads
-            && let Some(command) = overdue(&service.local(), Timestamp::now())
-        {
-            if let Err(error) = service.change_room(command).await {
-                tracing::debug!(%error, "lost occupants are not given up");
-                break;
-            }
-        }
-    }
+        service.change_room(command).await?;
+        Ok(Next::Continue)
+    });
 }
 
 fn overdue(state: &State, now: Timestamp) -> Option<Chat> {

@@ -19,7 +19,7 @@ use form::TEXT_MAX;
 
 pub use affiliations::GrantOptions;
 pub use form::{Affiliates, Form};
-pub use inside::{affiliation, expire};
+pub use inside::{affiliation, start_expiry};
 pub use names::{Named, NamedRoom};
 
 impl Service {

@@ -22,12 +22,19 @@ pub const OVERVIEW: Target = get("/cluster").own();
 static VERBS: &[Verb] = &[
     verb(
         "status",
-        "Say whether all is well, and show how far each node is; the exit status is 7 if it is not",
+        "Run the health checks and show each node; the exit status is 7 for anything worse than a warning",
         OVERVIEW,
     )
     .also(&[get("/clustering/status")])
     .columns(NODES)
     .run(status::run),
+    verb(
+        "workers",
+        "List the background tasks of all nodes, with their last run and last error",
+        OVERVIEW,
+    )
+    .columns(status::WORKER_COLUMNS)
+    .run(status::workers),
     verb(
         "nodes",
         "Show the members in order of seniority",

@@ -1,4 +1,4 @@
-//! `hearth cluster status`: whether all is well, in one line and in detail.
+//! `hearth cluster status`: the result of the health checks, in one line and in detail.
 
 use clap::ArgMatches;
 use serde_json::Value;
@@ -6,49 +6,88 @@ use serde_json::Value;
 use crate::cli::output::text;
 use crate::cli::request::{path, question};
 use crate::cli::shell::Shell;
-use crate::cli::verb::Verb;
+use crate::cli::verb::{Column, Verb};
 use crate::cli::{Failure, Status, refusal};
 use crate::cluster::comparison::{Comparison, compare};
-use crate::cluster::verdict::{self, Level, Place, Seen};
+use crate::cluster::verdict::{self, MemberView, NodeLocation, Verdict};
 
 pub fn run(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let path = path(verb.target, |_| None)? + "?checksum=true";
     let answer = shell.client.ask(&question(verb.target, &path)?)?;
     let answer = answer.text()?;
     let overview = serde_json::from_str(&answer)?;
-    let (level, sentence) = judged(&overview);
+    let (is_healthy, summary) = health(&overview);
     match shell.output.is_for_people() {
-        true => show(shell, verb, &overview, &sentence)?,
+        true => show(shell, verb, &overview, &summary)?,
         false => shell.output.record(answer.as_bytes())?,
     }
-    match level {
-        Level::Good => Ok(()),
+    match is_healthy {
+        true => Ok(()),
         // The first line has said why.
-        Level::Warn | Level::Bad => Err(refusal(Status::Unwell, "")),
+        false => Err(refusal(Status::Unwell, "")),
     }
 }
 
-/// Whether all is well, as the console says it.
-fn judged(overview: &Value) -> (Level, String) {
+pub const WORKER_COLUMNS: &[Column] = &[
+    ("NAME", "name"),
+    ("NODE", "node"),
+    ("LEADER ONLY", "leaderOnly"),
+    ("LAST RUN", "lastRunDate"),
+    ("FAILING SINCE", "failingSinceDate"),
+    ("LAST FAILURE", "lastErrorDate"),
+    ("LAST ERROR", "lastError"),
+];
+
+/// `hearth cluster workers`
+pub fn workers(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+    let path = path(verb.target, |_| None)?;
+    let answer = shell.client.ask(&question(verb.target, &path)?)?;
+    let overview: Value = serde_json::from_str(&answer.text()?)?;
+    let Some(workers) = overview.get("workers") else {
+        return Err("this node runs an older release that does not report its workers".into());
+    };
+    shell
+        .output
+        .list(workers.to_string().as_bytes(), verb.columns)
+}
+
+/// Whether the cluster is healthy, and the headline with one line for each finding.
+fn health(overview: &Value) -> (bool, String) {
+    let Some(health) = overview.get("health") else {
+        let verdict = verdict_for_older_release(overview);
+        return (verdict.is_healthy(), verdict.headline());
+    };
+    let findings = health["findings"].as_array().into_iter().flatten();
+    let findings = findings.map(|finding| {
+        let [severity, check, message] =
+            ["severity", "check", "message"].map(|field| text("", &finding[field]));
+        format!("\n{severity:<10} [{check}] {message}")
+    });
+    let summary = text("", &health["summary"]) + &findings.collect::<String>();
+    (health["healthy"] == true, summary)
+}
+
+/// A node of an older release runs no health checks, but its answer is enough for some.
+fn verdict_for_older_release(overview: &Value) -> Verdict {
     let nodes = overview["nodes"].as_array();
     let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
-    let names = verdict::names(&nodes.iter().map(place).collect::<Vec<_>>());
-    let seen = nodes.iter().zip(names).map(|(node, name)| Seen {
+    let names = verdict::names(&nodes.iter().map(location).collect::<Vec<_>>());
+    let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
         name,
         voter: node["voter"] == true,
-        answers: node["reachable"] == true,
+        reachable: node["reachable"] == true,
         lag: node["lag"].as_u64().unwrap_or_default(),
         checksum: node["checksum"]["value"].as_str().map(Into::into),
     });
-    verdict::sentence(&seen.collect::<Vec<_>>(), false)
+    Verdict::of_replication(&members.collect::<Vec<_>>(), true)
 }
 
-fn place(node: &Value) -> Place<'_> {
+fn location(node: &Value) -> NodeLocation<'_> {
     let id = node["id"].as_u64().unwrap_or_default();
     (node["host"].as_str(), node["address"].as_str(), id)
 }
 
-fn show(shell: &Shell, verb: &Verb, overview: &Value, sentence: &str) -> Result<(), Failure> {
+fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(), Failure> {
     let field = |name: &str| text("", &overview[name]);
     let leader = format!("{} in term {}", field("leader"), field("term"));
     let lines = [
@@ -62,7 +101,7 @@ fn show(shell: &Shell, verb: &Verb, overview: &Value, sentence: &str) -> Result<
     ];
     let lines =
         lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
-    let said = format!("{sentence}\n{}", lines.concat());
+    let said = format!("{summary}\n{}", lines.concat());
     shell.output.copy(said.as_bytes())?;
     shell
         .output

@@ -35,15 +35,72 @@ function compare(rows) {
   news.textContent = `${more} new: show`;
 }
 
+// The server pings every 5 s, so a stream that is silent for this long is dead.
+const STREAM_TIMEOUT = 20000;
+// A stream that comes back within this time, for example from another node, is not reported.
+const GRACE = 2000;
+const MAX_BACKOFF = 5000;
+let timer = null; // the stream timeout, or the next attempt to connect
+let backoff = 0;
+let lastContact = Date.now();
+
 function watch() {
   const page = body.dataset.live;
   if (source || paused || document.hidden || page === undefined) return;
   source = new EventSource("live?page=" + encodeURIComponent(page));
-  source.onmessage = (event) => update(JSON.parse(event.data));
-  source.addEventListener("out", () => location.reload());
+  source.onmessage = (event) => {
+    connected();
+    update(JSON.parse(event.data));
+  };
+  // EventSource never retries after an error status, such as a load balancer's 503.
+  source.onerror = () => reconnect("Connection lost.");
+  source.addEventListener("ping", connected);
+  source.addEventListener("busy", () => reconnect("This node has too many live pages open."));
+  source.addEventListener("static", rest);
+  source.addEventListener("out", () => {
+    rest();
+    location.reload();
+  });
+  expectEvent();
+}
+
+function expectEvent() {
+  clearTimeout(timer);
+  timer = setTimeout(() => reconnect("Connection lost."), STREAM_TIMEOUT);
+}
+
+function connected() {
+  lastContact = Date.now();
+  backoff = 0;
+  $("connection")?.remove();
+  expectEvent();
+}
+
+function reconnect(reason) {
+  rest();
+  if (backoff > 0 && Date.now() - lastContact >= GRACE) showDisconnected(reason);
+  backoff = Math.min(backoff * 2 || 500, MAX_BACKOFF);
+  timer = setTimeout(watch, backoff);
+}
+
+// The first update of a new stream has every value, and so restores the headline.
+function showDisconnected(reason) {
+  if ($("connection")) return;
+  const since = new Date(lastContact).toISOString().slice(0, 19).replace("T", " ");
+  const notice = document.createElement("p");
+  notice.id = "connection";
+  notice.className = "notice bad";
+  notice.setAttribute("role", "alert");
+  notice.textContent = `${reason} No updates since ${since} UTC, so this page may be out of date. Reconnecting…`;
+  $("main").prepend(notice);
+  const headline = document.querySelector("#verdict h1");
+  if (!headline) return;
+  headline.children[0].className = "dot quiet";
+  headline.children[1].textContent = "Status unknown: no live updates.";
 }
 
 function rest() {
+  clearTimeout(timer);
   source?.close();
   source = null;
 }

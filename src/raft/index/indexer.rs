@@ -4,12 +4,12 @@
 
 use std::io;
 use std::ops::Range;
-use std::time::{Duration, Instant};
 
-use tokio::time::sleep;
+use tokio::sync::watch;
 
 use super::ArchiveIndex;
 use super::store::Position;
+use crate::base::worker::{self, Next, RunResult, Task};
 use crate::raft::marks;
 use crate::raft::storage::{LedgerReader, Order, Space};
 use crate::raft::writer::Writer;
@@ -20,28 +20,37 @@ pub(super) const GROUP: u64 = 256;
 /// The most messages that are indexed in one step.
 const STEP: usize = 1024;
 
-/// The pause before a step that failed is tried again.
-const RETRY: Duration = Duration::from_secs(1);
+/// Keeps the index up to date.
+pub struct Indexer {
+    index: ArchiveIndex,
+    writer: Writer,
+    archived: watch::Receiver<Range<u64>>,
+    durable: u64,
+}
 
-/// Keeps the index up to date for as long as the node runs.
-pub async fn keep_up(index: ArchiveIndex, writer: Writer) {
-    let (mut archived, mut durable) = (index.archived(), 0);
-    loop {
-        let wanted = archived.borrow_and_update().clone();
-        let since = Instant::now();
-        match index.extend(&writer, wanted, &mut durable).await {
-            // The archive may have millions of messages, and clients use the same processor.
-            Ok(true) => sleep(since.elapsed()).await,
-            Ok(false) => {
-                if archived.changed().await.is_err() {
-                    return;
-                }
-            }
-            Err(error) => {
-                tracing::warn!(%error, "cannot index the archive");
-                sleep(RETRY).await;
-            }
+impl Indexer {
+    pub fn new(index: ArchiveIndex, writer: Writer) -> Self {
+        Self {
+            archived: index.archived(),
+            index,
+            writer,
+            durable: 0,
         }
+    }
+}
+
+impl Task for Indexer {
+    async fn run(&mut self) -> RunResult {
+        let wanted = self.archived.borrow_and_update().clone();
+        let step = self.index.extend(&self.writer, wanted, &mut self.durable);
+        Ok(match step.await? {
+            true => Next::Continue,
+            false => Next::Idle,
+        })
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.archived).await;
     }
 }
 

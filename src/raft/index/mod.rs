@@ -23,7 +23,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::watch;
 
-pub use self::indexer::keep_up;
+pub use self::indexer::Indexer;
 use self::store::IndexStore;
 use super::ledgers::Ledgers;
 use super::marks;

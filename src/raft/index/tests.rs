@@ -7,7 +7,8 @@ use std::path::Path;
 use tokio::task::JoinHandle;
 
 use super::*;
-use crate::raft::erasure::delete_erased;
+use crate::base::worker::run_unregistered;
+use crate::raft::erasure::Eraser;
 use crate::raft::given_up::GivenUp;
 use crate::raft::storage::{LogEngine, MemoryDisk};
 use crate::raft::tests::Dice;
@@ -35,7 +36,10 @@ impl Archive {
         let ledgers = Ledgers::new(engine.reader());
         let writer = Writer::start(engine).unwrap();
         let index = ArchiveIndex::new(dir, ledgers.clone());
-        let indexer = tokio::spawn(keep_up(index.clone(), writer.clone()));
+        let indexer = tokio::spawn(run_unregistered(Indexer::new(
+            index.clone(),
+            writer.clone(),
+        )));
         index.set_archived(1..marks.len() as u64 + 1);
         Self {
             writer,
@@ -222,13 +226,13 @@ async fn purged_messages_are_deleted() {
     let mut dice = Dice(5);
     let mut archive = Archive::open(&disk, dir.path(), Vec::new());
     archive.add(3000, &mut dice).await;
-    let expiry = crate::raft::expiry::delete_expired(
+    let expiry = crate::raft::expiry::Expiry::new(
         archive.ledgers.clone(),
         Space::Archive,
         archive.index.archived(),
         archive.writer.clone(),
     );
-    let expiry = tokio::spawn(expiry);
+    let expiry = tokio::spawn(run_unregistered(expiry));
     archive.index.set_archived(2001..3001);
     let oldest = || {
         archive
@@ -252,12 +256,12 @@ async fn erased_messages_leave_the_disk_and_the_index() {
     archive.add(1200, &mut dice).await;
     archive.wait_for_indexer().await;
     let given_up = GivenUp::default();
-    let deletion = tokio::spawn(delete_erased(
+    let deletion = tokio::spawn(run_unregistered(Eraser::new(
         archive.ledgers.clone(),
         archive.index.clone(),
         archive.writer.clone(),
         given_up.messages.subscribe(),
-    ));
+    )));
     // The last ones are not in the index yet.
     let erased: Vec<u64> = (1..400).chain([700]).chain(1000..1201).collect();
     let messages = Erased::of(&erased);

@@ -4,7 +4,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use super::Dice;
-use crate::raft::index::{ArchiveIndex, FindByMark, keep_up};
+use crate::base::worker::run_unregistered;
+use crate::raft::index::{ArchiveIndex, FindByMark, Indexer};
 use crate::raft::ledgers::Ledgers;
 use crate::raft::marks;
 use crate::raft::storage::{Batch, LedgerReader, LogEngine, Op, Order, SledEngine, Space};
@@ -99,7 +100,10 @@ async fn an_archive_of_very_many_messages() {
     let writer = Writer::start(engine).unwrap();
     let index = ArchiveIndex::new(&dir.join("index"), ledgers.clone());
     index.set_archived(1..messages + 1);
-    let indexer = tokio::spawn(keep_up(index.clone(), writer.clone()));
+    let indexer = tokio::spawn(run_unregistered(Indexer::new(
+        index.clone(),
+        writer.clone(),
+    )));
     while !index.is_ready().await {}
     tell("the index is ready", since);
 

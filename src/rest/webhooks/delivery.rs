@@ -5,24 +5,28 @@
 //! leader repeats the last second, and receivers ignore what is not later than what they have.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::sleep;
 use ureq::Agent;
 
+use super::health::problems;
 use super::post::{Answer, agent, post};
 use crate::actions::Service;
 use crate::actions::changes::{FollowError, Reader};
 use crate::actions::webhooks::Activity;
 use crate::base::clock::Timestamp;
 use crate::base::ids::random_bytes;
+use crate::base::worker::{Next, RunResult, Task, Worker};
 use crate::rest::changes::{Batch, Filter, lost_event};
-use crate::state::Command;
 use crate::state::webhooks::{Command as Change, Failure, Progress, Standing, Webhook};
+use crate::state::{Command, State};
+use crate::telemetry::health::Check;
 
 /// How often the log gets to know what was delivered.
 const ROUND: Duration = Duration::from_secs(1);
@@ -36,69 +40,100 @@ const RETRY_AFTER_MAX: u64 = 86_400;
 const NOTED: Duration = Duration::from_secs(3600);
 
 /// A task that tells one receiver.
-struct Worker {
+struct Sender {
     webhook: Arc<Webhook>,
     standing: watch::Receiver<Standing>,
     task: JoinHandle<()>,
 }
 
-impl Drop for Worker {
+impl Drop for Sender {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
-impl Worker {
+impl Sender {
     /// Whether nobody has changed the webhook since. Its secret may be another one.
     fn is_for(&self, now: &Webhook) -> bool {
         self.webhook.tag == now.tag
     }
 }
 
-/// Delivers whenever this node leads, until it stops.
-pub async fn deliver(service: Weak<Service>) {
-    let mut workers = BTreeMap::<u64, Worker>::new();
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        let Some(service) = service.upgrade() else {
-            return;
-        };
-        tokio::select! {
-            _ = rounds.tick() => {}
-            () = service.feed.stopped() => return,
-        }
-        let state = service.local();
-        let leads = service.parts.gauges.read().leads && service.lease().is_valid();
-        let is_active = |webhook: &Webhook| service.activity(webhook, &state) == Activity::Active;
-        workers.retain(|id, worker| {
+pub fn start_delivery(service: &Arc<Service>) {
+    let task = Dispatcher {
+        service: Arc::clone(service),
+        senders: BTreeMap::new(),
+    };
+    let worker = Worker::leader_only("webhook-delivery").every(ROUND);
+    service.workers().spawn(worker, task);
+}
+
+/// Keeps one sender running for each active webhook, and writes their progress to the log.
+struct Dispatcher {
+    service: Arc<Service>,
+    senders: BTreeMap<u64, Sender>,
+}
+
+impl Dispatcher {
+    fn reconcile(&mut self, state: &State) {
+        let service = &self.service;
+        let is_active = |webhook: &Webhook| service.activity(webhook, state) == Activity::Active;
+        self.senders.retain(|id, sender| {
             let now = state.webhooks.get(*id).filter(|now| is_active(now));
-            leads && now.is_some_and(|now| worker.is_for(now))
+            now.is_some_and(|now| sender.is_for(now))
         });
-        if !leads {
-            continue;
-        }
         for (id, webhook) in state.webhooks.iter().filter(|(_, one)| is_active(one)) {
-            let worker = || begin(&service, id, Arc::clone(webhook));
-            workers.entry(id).or_insert_with(worker);
+            let sender = || begin(service, id, Arc::clone(webhook));
+            self.senders.entry(id).or_insert_with(sender);
         }
-        let progress = workers.iter().filter_map(|(id, worker)| {
-            let (standing, tag) = (worker.standing.borrow().clone(), worker.webhook.tag);
+    }
+
+    /// The progress that the log does not have yet.
+    fn progress(&self, state: &State) -> Vec<Progress> {
+        let progress = self.senders.iter().filter_map(|(id, sender)| {
+            let (standing, tag) = (sender.standing.borrow().clone(), sender.webhook.tag);
             let is_known = state.webhooks.get(*id)?.standing == standing;
             let id = *id;
             (!is_known).then_some(Progress { id, tag, standing })
         });
-        let progress: Vec<Progress> = progress.collect();
-        if !progress.is_empty() {
-            let advance = Command::Webhooks(Change::Advance(progress));
-            if let Err(error) = service.act_repeatedly(advance).await {
-                tracing::debug!(%error, "the progress of webhooks is noted later");
-            }
-        }
+        progress.collect()
     }
 }
 
-fn begin(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Worker {
+impl Task for Dispatcher {
+    async fn run(&mut self) -> RunResult {
+        if self.service.feed.stopped().now_or_never().is_some() {
+            return Ok(Next::Done);
+        }
+        if !self.service.lease().is_valid() {
+            self.senders.clear();
+            return Ok(Next::Skipped);
+        }
+        let state = self.service.local();
+        self.reconcile(&state);
+        let problems = problems(&self.service, &state);
+        self.service
+            .findings()
+            .set_warning(Check::Webhooks, problems);
+        let progress = self.progress(&state);
+        if !progress.is_empty() {
+            let advance = Command::Webhooks(Change::Advance(progress));
+            self.service.act_repeatedly(advance).await?;
+        }
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        self.service.feed.stopped().await;
+    }
+
+    fn step_down(&mut self) {
+        self.senders.clear();
+        self.service.findings().clear(Check::Webhooks);
+    }
+}
+
+fn begin(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sender {
     let (told, standing) = watch::channel(webhook.standing.clone());
     let delivery = Delivery {
         service: Arc::clone(service),
@@ -106,7 +141,7 @@ fn begin(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Worker {
         webhook: Arc::clone(&webhook),
         told,
     };
-    Worker {
+    Sender {
         webhook,
         standing,
         task: tokio::spawn(delivery.run()),
@@ -222,6 +257,10 @@ impl Delivery {
                 return;
             }
             Ok(Answer { status: 410, .. }) => {
+                tracing::warn!(
+                    webhook = self.id,
+                    "webhook disabled: the receiver answered 410 Gone"
+                );
                 self.told.send_modify(|told| told.is_off = true);
                 return;
             }

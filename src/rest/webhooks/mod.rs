@@ -1,6 +1,7 @@
 //! Webhooks, in JSON: `/hearth/v1/webhooks`.
 
 mod delivery;
+mod health;
 mod post;
 
 use std::time::Duration;
@@ -19,7 +20,7 @@ use crate::base::clock::Timestamp;
 use crate::state::webhooks::{Settings, Webhook};
 use crate::state::{Refusal, State};
 
-pub use delivery::deliver;
+pub use delivery::start_delivery;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
