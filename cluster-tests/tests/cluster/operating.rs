@@ -126,7 +126,8 @@ fn the_commands_show_and_change_the_cluster() {
         }
     });
     assert!(
-        shown.starts_with("Healthy") && shown.contains(": 3 of 3 nodes in sync. Tolerates 1 failure.\n"),
+        shown.starts_with("Healthy")
+            && shown.contains(": 3 of 3 nodes in sync. Tolerates 1 failure.\n"),
         "{shown}"
     );
     assert!(
