@@ -159,7 +159,7 @@ pub struct StatusRequest {
     #[prost(bool, tag = "2")]
     pub warnings: bool,
 }
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct StatusResponse {
     #[prost(bytes = "bytes", tag = "1")]
     pub uuid: ::prost::bytes::Bytes,
@@ -206,32 +206,40 @@ pub struct StatusResponse {
     /// When its certificate for XMPP clients ends, in milliseconds since 1970. Absent if there is none.
     #[prost(sint64, optional, tag = "20")]
     pub certificate_end: ::core::option::Option<i64>,
+    /// What the health checks of this node have found. Releases before format 3 send none.
     #[prost(message, repeated, tag = "21")]
     pub findings: ::prost::alloc::vec::Vec<HealthFinding>,
+    /// The background tasks of this node. Releases before format 3 send none.
     #[prost(message, repeated, tag = "22")]
     pub workers: ::prost::alloc::vec::Vec<WorkerStatus>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct HealthFinding {
+    /// The name of the check. A newer release may send names that the receiver does not know.
     #[prost(string, tag = "1")]
     pub check: ::prost::alloc::string::String,
+    /// 1 is a warning, 2 degraded, 3 critical.
     #[prost(uint32, tag = "2")]
     pub severity: u32,
     #[prost(string, tag = "3")]
     pub message: ::prost::alloc::string::String,
 }
+/// Times are in milliseconds since 1970.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct WorkerStatus {
     #[prost(string, tag = "1")]
     pub name: ::prost::alloc::string::String,
     #[prost(bool, tag = "2")]
     pub leader_only: bool,
+    /// When its last run ended.
     #[prost(sint64, optional, tag = "3")]
     pub last_run: ::core::option::Option<i64>,
+    /// The error of its last failed run, and when that run ended.
     #[prost(string, optional, tag = "4")]
     pub last_error: ::core::option::Option<::prost::alloc::string::String>,
     #[prost(sint64, optional, tag = "5")]
     pub last_error_at: ::core::option::Option<i64>,
+    /// Present while every run since this time has failed.
     #[prost(sint64, optional, tag = "6")]
     pub failing_since: ::core::option::Option<i64>,
 }
