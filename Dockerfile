@@ -1,12 +1,13 @@
-# The image of a node: one static binary and the two directories that it writes to.
+# The image of a node: one static binary, the CA certificates that it trusts, and the two directories that it writes to.
 #
 # `docker build .` needs nothing but this repository. `make image` puts a binary that was built here into the last stage alone.
 FROM rust:1-alpine AS build
-RUN apk add --no-cache build-base
+RUN apk add --no-cache build-base ca-certificates
 WORKDIR /hearth
 COPY . .
 RUN cargo build --profile dist --locked --bin hearth
 RUN mkdir -p /image/data /image/secret && strip --strip-debug -o /image/hearth target/dist/hearth
+RUN install -D -m 644 /etc/ssl/certs/ca-certificates.crt /image/etc/ssl/certs/ca-certificates.crt
 
 FROM scratch
 COPY --from=build --chown=10001:10001 /image/ /

@@ -1,11 +1,20 @@
 #!/usr/bin/env bash
 # Makes the image $1 of a static binary that is built here, without pulling anything; where there is no cargo, Docker builds it.
+#
+# The image trusts the CA certificates of this machine, or those in the PEM file CA_BUNDLE.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 image=$1 cargo=${CARGO:-cargo}
 
 if ! command -v "$cargo" >/dev/null; then
     exec docker build --tag "$image" .
+fi
+
+bundle=${CA_BUNDLE:-/etc/ssl/certs/ca-certificates.crt}
+[ -n "${CA_BUNDLE:-}" ] || [ -e "$bundle" ] || bundle=/etc/pki/tls/certs/ca-bundle.crt
+if ! grep -qs 'BEGIN CERTIFICATE' "$bundle"; then
+    echo "no CA certificates in $bundle; install the package ca-certificates, or set CA_BUNDLE to a PEM file" >&2
+    exit 1
 fi
 
 built=$(realpath -m "${CARGO_TARGET_DIR:-target}")
@@ -25,6 +34,7 @@ RUSTFLAGS='-C target-feature=+crt-static' "$cargo" build --profile dist --locked
 context=$built/image
 rm -rf "$context"
 mkdir -p "$context"/{data,secret}
+install -D -m 644 "$bundle" "$context/etc/ssl/certs/ca-certificates.crt"
 strip --strip-debug -o "$context/hearth" "$built/$target/dist/hearth"
 # The last stage, with the context in place of the stage that builds.
 sed -n '/^FROM scratch/,$p' Dockerfile | sed 's|--from=build \(.*\) /image/ /|\1 . /|' | docker build --tag "$image" --file - "$context"

@@ -96,3 +96,12 @@ def test_the_manifests_fit_the_program_and_each_other():
     assert f"--url=http://hearth:{ports['rest']}" in arguments
     for n in range(spec["replicas"]):
         assert f"hearth-{n}.{spec['serviceName']}:{ports['cluster']}" in (FOLDER / "hearth.toml").read_text()
+
+
+def test_the_disruption_budget_keeps_a_quorum_at_any_replica_count():
+    budget = objects()["PodDisruptionBudget", "hearth"]["spec"]
+    assert "minAvailable" not in budget, "a minimum allows more evictions with every further replica"
+    for replicas in range(3, 20):
+        # At most five nodes vote, and all evicted pods may be voters.
+        voters = min(replicas, 5)
+        assert voters > voters - budget["maxUnavailable"] > voters // 2

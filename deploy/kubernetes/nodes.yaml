@@ -91,12 +91,13 @@ spec:
         resources:
           requests: {storage: 10Gi}
 ---
-# Maintenance of machines leaves a majority.
+# Evicts one pod at a time, and none while another is not ready. Unlike minAvailable, this keeps the quorum however many replicas
+# you add: at most five of them vote.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: hearth
 spec:
-  minAvailable: 2
+  maxUnavailable: 1
   selector:
     matchLabels: {app.kubernetes.io/name: hearth}
