@@ -7,6 +7,7 @@ MAKEFLAGS += --no-builtin-rules
 
 CARGO ?= cargo
 PYTHON ?= python3
+GO ?= go
 COMPOSE ?= $(shell docker compose version >/dev/null 2>&1 && echo docker compose || echo docker-compose)
 TARGET := $(abspath $(or $(CARGO_TARGET_DIR),target))
 CLIENTS := $(TARGET)/clients
@@ -68,7 +69,7 @@ proto: ## Generate the code of the messages between nodes from proto/
 	$(CARGO) run --package generate-proto
 
 # Clippy compiles our own code for the tests, so that nothing is compiled a second time for the lints.
-TESTS := build test unit clients pictures fuzz-api upgrade-test soak sim power-cut damage
+TESTS := build test unit simulation clients pictures fuzz-api upgrade-test soak sim power-cut damage
 $(TESTS): export RUSTC_WORKSPACE_WRAPPER := clippy-driver
 $(TESTS): export CLIPPY_ARGS := -Dwarnings__CLIPPY_HACKERY__
 
@@ -79,22 +80,26 @@ build: ## Build the binaries that the tests start, and the tests
 # Tests write here that this machine cannot run, and why.
 export SKIPPED := $(TARGET)/skipped.txt
 
-# Only its processor time matters to the simulation. So it takes what the other tests leave.
+# The test that simulates a cluster. `make test` runs it beside the others.
 SIMULATION := hundreds_of_seeds
 
 test: ## Everything: format, lints, clients of others, unit tests, the API over HTTP
 	@mkdir -p $(TARGET) && : > $(SKIPPED)
-	@$(MAKE) --no-print-directory format build $(CLIENTS)/.installed
-	@set -m; \
-	nice -n 19 $(CARGO) test $(PACKAGES) --lib -- $(SIMULATION) > $(TARGET)/simulation.txt 2>&1 < /dev/null & \
-	simulation=$$!; \
-	trap "kill -- -$$simulation 2>/dev/null || true" EXIT; \
-	$(MAKE) --no-print-directory clients unit WITHOUT=$(SIMULATION); \
-	wait $$simulation || { cat $(TARGET)/simulation.txt; exit 1; }
-	@[ ! -s $(SKIPPED) ] || { echo 'Skipped, for this machine lacks something:'; sort -u $(SKIPPED); }
+	@MAKE='$(MAKE)' .ci/suites $(TARGET)/test-output
+
+lint: $(CLIENTS)/.installed ## Check the Python files with ruff and the shell scripts with shellcheck
+	$(CLIENTS)/bin/ruff check --no-cache --quiet cluster-tests deploy
+	@if command -v shellcheck >/dev/null; then \
+	    grep -rIlE --exclude-dir={node_modules,target} --exclude='*.'{md,py,rs} '^#!.*[/ ](ba)?sh$$' .ci cluster-tests deploy | xargs shellcheck; \
+	else \
+	    echo 'make lint: shellcheck is not installed' | tee -a $(SKIPPED); \
+	fi
 
 unit: build ## The Rust tests alone: units, properties, and the real binary from outside
-	$(RUN_TESTS) $(PACKAGES) $(if $(WITHOUT),$(if $(NEXTEST),-E 'not test($(WITHOUT))',-- --skip $(WITHOUT)))
+	$(RUN_TESTS) $(PACKAGES) $(if $(WITHOUT_SIMULATION),$(if $(NEXTEST),-E 'not test($(SIMULATION))',-- --skip $(SIMULATION)))
+
+simulation: ## Simulate a cluster from a few hundred seeds
+	$(CARGO) test $(PACKAGES) --lib -- $(SIMULATION)
 
 clients: build $(CLIENTS)/.installed ## Drive a real server with clients that others wrote
 	HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -n auto --maxprocesses 4 --dist loadfile cluster-tests/clients
@@ -129,9 +134,12 @@ bench: ## Measure; prints a table (BENCH names measures, such as "publish direct
 	$(CARGO) build --profile dist $(PACKAGES) --bins
 	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(BENCH)
 
-bench-cluster: ## Measure three nodes against etcd's three; prints a table
+bench-cluster: export ETCD_BENCH_DIR := $(TARGET)/etcd
+bench-cluster: ## Measure three nodes against three of etcd, and in failures; prints a table (Go)
+	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/load .
+	$(GO) build -C cluster-tests/etcd -o $(ETCD_BENCH_DIR)/etcd go.etcd.io/etcd/server/v3
 	$(CARGO) build --profile dist $(PACKAGES) --bins
-	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- cluster kills freezes steady catch-up $(BENCH)
+	$(CARGO) run --profile dist --locked --package cluster-tests --bin bench -- $(or $(BENCH),cluster kills freezes steady catch-up)
 
 soak: build ## The tests that take too long for every day
 	$(RUN_TESTS) $(PACKAGES) $(if $(NEXTEST),--run-ignored only,-- --ignored)
