@@ -1,21 +1,14 @@
-//! Three nodes through one that follows, against etcd's three in the same run; and what a node that
-//! starts anew costs the others.
+//! What a node that catches up costs the rest of its cluster.
 
 use std::io::Write;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Plan;
-use super::http::request;
-use super::load::{Load, Make, interleave};
+use super::load::Load;
 use super::table::{Table, Target};
-use super::three::{Three, all_cores, encoded, etcd, keep_to};
-use super::writes::{json, property, put};
+use super::three::{Three, all_cores, keep_to};
+use super::writes::property;
 
-/// Connections that write, and how many times etcd's rate is wanted.
-const WRITES: [(usize, f64); 3] = [(1, 1.0), (64, 2.0), (256, 2.0)];
-/// Connections that read, and how many times etcd's rate is wanted.
-const READS: [(usize, f64); 1] = [(64, 3.0)];
 /// Properties that are written to.
 const KEYS: usize = 256;
 
@@ -28,70 +21,6 @@ pub fn prepare(three: &Three) {
             &format!(r#"{{"key":"bench.p{n}","value":"none"}}"#),
         );
     }
-}
-
-/// Writes and reads through a node that follows.
-pub fn measure(plan: &Plan, table: &mut Table) {
-    let room = super::room();
-    let Some(others) = etcd(room.path()) else {
-        return table.note("Three nodes", "skipped: etcd is not installed");
-    };
-    let three = Three::start(room.path());
-    prepare(&three);
-    let (_, follower) = three.leader_and_follower();
-    let node = three.node(follower);
-    let both = |connections, hearth: Make, beside: Make| {
-        let loads = [
-            Load::open(node.server(), connections, hearth),
-            Load::open(others[0].server(), connections, beside),
-        ];
-        interleave(loads, plan.rounds)
-    };
-    for (connections, times) in WRITES {
-        let [hearth, beside] = both(connections, property(0), put(0));
-        let what = format!("property PUT through a follower, {connections} connections");
-        table.versus(
-            &what,
-            hearth,
-            ("etcd", beside),
-            hearth.rate / beside.rate,
-            Target::AtLeast(times),
-        );
-    }
-    for (connections, times) in READS {
-        let [hearth, beside] = both(connections, get(), range());
-        let what = format!("linearizable GET through a follower, {connections} connections");
-        table.versus(
-            &what,
-            hearth,
-            ("etcd", beside),
-            hearth.rate / beside.rate,
-            Target::AtLeast(times),
-        );
-    }
-}
-
-fn get() -> Make {
-    Arc::new(|connection, _| {
-        json(
-            "GET",
-            &format!("/system/properties/bench.p{connection}"),
-            "",
-        )
-    })
-}
-
-/// Linearizable, as is etcd's default.
-fn range() -> Make {
-    Arc::new(|connection, _| {
-        let key = encoded(&format!("bench.p{connection}"));
-        request(
-            "POST",
-            "/v3/kv/range",
-            &[("Content-Type", "application/json")],
-            &format!(r#"{{"key":"{key}"}}"#),
-        )
-    })
 }
 
 /// The core of a node that catches up; the others, and the load, keep to the first. A node has a

@@ -47,38 +47,6 @@ fn free_address() -> String {
     listener.local_addr().expect("its address").to_string()
 }
 
-/// Single-node etcd on `data`, or `None` where it is not installed.
-pub fn etcd(data: &Path) -> Option<Contender> {
-    let (address, peers) = (free_address(), free_address());
-    let mut command = Command::new("etcd");
-    command
-        .arg("--data-dir")
-        .arg(data)
-        .args(["--log-level", "error"]);
-    for (flag, address) in [
-        ("--listen-client-urls", &address),
-        ("--advertise-client-urls", &address),
-        ("--listen-peer-urls", &peers),
-        ("--initial-advertise-peer-urls", &peers),
-    ] {
-        command.args([flag, &format!("http://{address}")]);
-    }
-    command.args(["--initial-cluster", &format!("default=http://{peers}")]);
-    let process = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .ok()?;
-    let contender = Contender { process, address };
-    let begin = Instant::now();
-    while TcpStream::connect(&contender.address).is_err() {
-        assert!(begin.elapsed() < PATIENCE, "etcd does not listen");
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    Some(contender)
-}
-
 /// Prosody with the accounts of a benchmark, and where it serves TLS; `None` where it is not
 /// installed. It gets the certificate of a node of Hearth, whose data is in `node`.
 pub fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Contender, SocketAddr)> {

@@ -113,15 +113,27 @@ async fn drive(mut client: Client, make: Make, end: Instant) -> (Client, Vec<u32
     }
 }
 
+/// A source of load that can run in slices.
+pub trait Generator {
+    /// Loads the server for `span`.
+    fn slice(&mut self, span: Duration) -> Slice;
+}
+
+impl Generator for Load {
+    fn slice(&mut self, span: Duration) -> Slice {
+        self.run(span)
+    }
+}
+
 /// Runs the loads in turns and gives what each came to.
-pub fn interleave<const N: usize>(mut loads: [Load; N], rounds: usize) -> [Summary; N] {
+pub fn interleave<const N: usize>(mut loads: [impl Generator; N], rounds: usize) -> [Summary; N] {
     for load in &mut loads {
-        load.run(WARM_UP);
+        load.slice(WARM_UP);
     }
     let mut slices = [const { Vec::new() }; N];
     for _ in 0..rounds {
         for (load, slices) in loads.iter_mut().zip(&mut slices) {
-            slices.push(load.run(SLICE));
+            slices.push(load.slice(SLICE));
         }
     }
     slices.map(|slices| Summary::of(&slices))

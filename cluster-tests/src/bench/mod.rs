@@ -9,6 +9,7 @@ pub mod contenders;
 mod creation;
 mod devices;
 mod directory;
+mod etcd;
 mod failover;
 mod files;
 mod followers;
@@ -137,7 +138,7 @@ pub fn run(plan: &Plan) {
         rooms::talk(&mut table);
     }
     if plan.names("cluster") {
-        cluster::measure(plan, &mut table);
+        etcd::measure(plan, &mut table);
     }
     if plan.names("kills") {
         failover::measure(Failure::Killed, &mut table);

@@ -1,15 +1,12 @@
-//! Clusters of three nodes on one machine: Hearth and etcd.
+//! A cluster of three nodes on one machine.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::contenders::Contender;
 use crate::node::{Node, serve};
 use crate::rest::Client;
 
@@ -215,71 +212,4 @@ fn on(cores: &str, command: &Command) -> Command {
 fn own_id(node: &Node) -> Option<u64> {
     let answer = node.client().absolute("GET", "/hearth/v1/cluster", None);
     (answer.status == 200).then(|| answer.value()["nodeId"].as_u64())?
-}
-
-/// Three nodes of etcd below `room`, one that follows first; `None` where it is not installed.
-pub fn etcd(room: &Path) -> Option<Vec<Contender>> {
-    let (clients, peers): (Vec<String>, Vec<String>) = (
-        (0..3).map(|_| free()).collect(),
-        (0..3).map(|_| free()).collect(),
-    );
-    let all: Vec<String> = peers
-        .iter()
-        .enumerate()
-        .map(|(n, at)| format!("n{n}=http://{at}"))
-        .collect();
-    let mut contenders = Vec::new();
-    for n in 0..3 {
-        let mut command = Command::new("etcd");
-        command.args([
-            "--log-level",
-            "error",
-            "--name",
-            &format!("n{n}"),
-            "--initial-cluster",
-            &all.join(","),
-        ]);
-        command
-            .arg("--data-dir")
-            .arg(room.join(format!("etcd-{n}")));
-        for (flag, at) in [
-            ("--listen-client-urls", &clients[n]),
-            ("--advertise-client-urls", &clients[n]),
-            ("--listen-peer-urls", &peers[n]),
-            ("--initial-advertise-peer-urls", &peers[n]),
-        ] {
-            command.args([flag, &format!("http://{at}")]);
-        }
-        let process = command
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .ok()?;
-        contenders.push(Contender::of(process, clients[n].clone()));
-    }
-    let follows = wait_for("etcd's leader", || {
-        (0..3).find_map(|n| follows(&clients[n]).filter(|follows| *follows).map(|_| n))
-    });
-    contenders.swap(0, follows);
-    Some(contenders)
-}
-
-/// Whether a node of etcd follows another one; `None` while it has no leader.
-fn follows(address: &str) -> Option<bool> {
-    let answer = Client::new(address)
-        .try_absolute(
-            "POST",
-            "/v3/maintenance/status",
-            Some(("application/json", b"{}")),
-        )
-        .ok()?;
-    let status: Value = serde_json::from_slice(&answer.body).ok()?;
-    let leader = status["leader"].as_str().filter(|leader| *leader != "0")?;
-    Some(status["header"]["member_id"].as_str() != Some(leader))
-}
-
-/// A key or value as etcd's gateway takes it.
-pub fn encoded(text: &str) -> String {
-    STANDARD.encode(text)
 }

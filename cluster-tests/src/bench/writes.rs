@@ -1,54 +1,33 @@
-//! Durable writes, against a single etcd through its JSON gateway: both answer once the write is on
-//! the disk.
+//! Durable writes to one node.
 
 use std::sync::Arc;
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-
 use super::Plan;
-use super::contenders::etcd;
 use super::http::request;
 use super::load::{Load, Make, interleave};
 use super::reads::{basic, create};
-use super::table::{Table, Target};
+use super::table::Table;
 use crate::node::Node;
 use crate::rest::BASE;
 
-/// Connections, and how many times etcd's rate is wanted.
-const LOADS: [(usize, f64); 3] = [(1, 1.0), (64, 2.0), (256, 2.0)];
+/// The numbers of concurrent connections.
+const CONNECTIONS: [usize; 3] = [1, 64, 256];
 /// Accounts that are written to.
 const USERS: usize = 256;
 
 /// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
-    let Some(beside) = etcd(&room.path().join("etcd")) else {
-        return table.note("Durable writes", "skipped: etcd is not installed");
-    };
     let node = Node::start_on(&room.path().join("data"));
     prepare(&node);
     let mut wave = 0;
-    let kinds: [(&str, Kind, Kind); 2] = [
-        ("property PUT", property, put),
-        ("roster POST", roster, put_new),
-    ];
-    for (what, make, make_beside) in kinds {
-        for (connections, times) in LOADS {
+    let kinds: [(&str, Kind); 2] = [("property PUT", property), ("roster POST", roster)];
+    for (what, make) in kinds {
+        for connections in CONNECTIONS {
             wave += 1;
-            let loads = [
-                Load::open(node.server(), connections, make(wave)),
-                Load::open(beside.server(), connections, make_beside(wave)),
-            ];
-            let [hearth, etcd] = interleave(loads, plan.rounds);
-            let what = format!("{what}, {connections} connections");
-            table.versus(
-                &what,
-                hearth,
-                ("etcd", etcd),
-                hearth.rate / etcd.rate,
-                Target::AtLeast(times),
-            );
+            let load = Load::open(node.server(), connections, make(wave));
+            let [hearth] = interleave([load], plan.rounds);
+            table.alone(&format!("{what}, {connections} connections"), hearth);
         }
     }
 }
@@ -111,35 +90,5 @@ fn contact(wave: u64, connection: usize, n: u64) -> (String, String) {
         format!(
             r#"{{"jid":"c{wave}-{connection}-{n}@example.net","nickname":"Contact","subscriptionType":3}}"#
         ),
-    )
-}
-
-/// The same as [`property`] into etcd: one key per connection is overwritten.
-pub fn put(_: u64) -> Make {
-    Arc::new(|connection, n| put_at(&format!("bench.p{connection}"), &format!("value {n}")))
-}
-
-/// The same as [`roster`] into etcd: a new key comes with each.
-fn put_new(wave: u64) -> Make {
-    Arc::new(move |connection, n| {
-        let (owner, body) = contact(wave, connection, n);
-        put_at(
-            &format!("roster/{owner}/c{wave}-{connection}-{n}@example.net"),
-            &body,
-        )
-    })
-}
-
-fn put_at(key: &str, value: &str) -> Vec<u8> {
-    let body = format!(
-        r#"{{"key":"{}","value":"{}"}}"#,
-        STANDARD.encode(key),
-        STANDARD.encode(value)
-    );
-    request(
-        "POST",
-        "/v3/kv/put",
-        &[("Content-Type", "application/json")],
-        &body,
     )
 }

@@ -41,7 +41,6 @@ fn main() {
     if std::env::var_os("HEARTH_BIN").is_none() {
         build();
     }
-    install_etcd();
     run(&plan);
 }
 
@@ -65,14 +64,4 @@ fn build() {
         built.is_ok_and(|status| status.success()),
         "hearth does not build"
     );
-}
-
-/// Where it is missing and this machine lets us; else those measures are skipped.
-fn install_etcd() {
-    let there = |program: &str| Command::new(program).arg("--version").output().is_ok();
-    if !there("etcd") && there("apt-get") {
-        let _ = Command::new("apt-get")
-            .args(["install", "--yes", "--no-install-recommends", "etcd-server"])
-            .output();
-    }
 }
