@@ -1,6 +1,6 @@
-//! Whether the nodes have the same data.
-//!
-//! The console and the command line ask the same rule.
+//! Compares the state checksums of the nodes, on request and periodically.
+
+mod periodic;
 
 /// What the checksums of the nodes show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

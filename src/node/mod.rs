@@ -280,6 +280,7 @@ impl Node {
 /// Starts the background tasks of the service. They end when the Raft node is closed.
 fn start_workers(service: &Arc<Service>) {
     service.start_health_checks();
+    service.parts.cluster.start_state_comparison();
     service.start_key_usage();
     archive::start_retention(service);
     crate::actions::rooms::start_expiry(service);

@@ -12,17 +12,27 @@ use std::cmp::Ordering;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
+use bytes::Bytes;
 use tonic::Status;
 
 use super::data_dir::OpenError;
 use super::log_store::LogStore;
-use super::node::Raft;
+use super::marks;
+use super::node::RaftNode;
+use super::storage::Space;
 use super::types::{LogId, Vote};
 use crate::actors::Replica;
+use crate::state::Ledger;
 
 const FILE: &str = "diverged";
+
+/// The ledgers whose last record is compared when a snapshot arrives.
+const COMPARED: [(Ledger, Space); 2] = [
+    (Ledger::Audit, Space::Audit),
+    (Ledger::Archive, Space::Archive),
+];
 
 /// See the module.
 pub(super) struct DivergenceGuard {
@@ -44,50 +54,133 @@ impl DivergenceGuard {
     pub fn reason(&self) -> Option<String> {
         self.reason.get().cloned()
     }
+}
 
-    /// Checks positions of a leader's log against this node's commit index. On a conflict the node
-    /// stops, and the request must not reach Raft.
-    pub fn check<R: Replica>(
-        self: &Arc<Self>,
-        raft: &Raft<R>,
+/// The error for a request that must not reach Raft, because this node has diverged.
+#[derive(Debug, thiserror::Error)]
+#[error("this node has diverged from the cluster")]
+pub(super) struct Diverged;
+
+impl From<Diverged> for Status {
+    fn from(diverged: Diverged) -> Self {
+        Self::failed_precondition(diverged.to_string())
+    }
+}
+
+impl<R: Replica> RaftNode<R> {
+    /// Checks positions in a leader's log against this node's commit index.
+    pub(super) fn check_leader_log(
+        &self,
         leader: &Vote,
         positions: impl IntoIterator<Item = LogId>,
-    ) -> Result<(), Status> {
-        let refusal = || Status::failed_precondition("this node has diverged from the cluster");
-        if self.reason.get().is_some() {
-            return Err(refusal());
+    ) -> Result<(), Diverged> {
+        let guard = &self.inner.divergence;
+        if guard.reason.get().is_some() {
+            return Err(Diverged);
         }
-        let Some(committed) = self.log.required_of(leader) else {
+        let Some(committed) = guard.log.required_of(leader) else {
             return Ok(());
         };
         let mut positions = positions.into_iter();
         let Some(theirs) = positions.find(|theirs| conflicts(committed, *theirs)) else {
             return Ok(());
         };
-        let finding = format!(
+        Err(self.stop_diverged(format!(
             "this node has committed entry {} of term {}, but the log of the leader, node {}, has entry {} of term {} instead",
             committed.index,
             committed.leader_id.term,
             leader.leader_id.node_id,
             theirs.index,
             theirs.leader_id.term,
-        );
-        if self.reason.set(explain(&self.dir, &finding)).is_ok() {
-            tokio::spawn(Arc::clone(self).stop(raft.clone(), finding));
-        }
-        Err(refusal())
+        )))
     }
 
-    async fn stop<R: Replica>(self: Arc<Self>, raft: Raft<R>, finding: String) {
-        let dir = self.dir.clone();
-        tracing::error!("{}", explain(&dir, &finding));
-        let saved = tokio::task::spawn_blocking(move || save(&dir, &finding)).await;
-        if let Err(error) = saved.map_err(io::Error::other).and_then(|saved| saved) {
-            tracing::error!(%error, "cannot mark the data directory as diverged");
+    /// Begins to check a snapshot that ends at `last`.
+    pub(super) fn check_snapshot(
+        &self,
+        leader: &Vote,
+        last: Option<LogId>,
+    ) -> Result<SnapshotCheck<R>, Diverged> {
+        self.check_leader_log(leader, last)?;
+        let committed = self.inner.divergence.log.required_of(leader);
+        // Raft ignores any other snapshot.
+        let is_installed = committed.is_some() && committed < last;
+        let end = |(ledger, space)| (ledger, space, self.inner.replica.ledger_keys(ledger).end);
+        let compared = COMPARED.into_iter().filter(|_| is_installed);
+        Ok(SnapshotCheck {
+            node: self.clone(),
+            ends: compared.map(end).collect(),
+        })
+    }
+
+    /// The first record of a ledger that a snapshot must bring. For [`SnapshotCheck`] it is the last
+    /// one that this node has already. Blocks on the disk.
+    pub(super) fn first_wanted(&self, ledger: Ledger) -> io::Result<u64> {
+        let is_compared = COMPARED.iter().any(|(compared, _)| *compared == ledger);
+        Ok(self.ledger_end(ledger)?.saturating_sub(is_compared.into()))
+    }
+
+    fn stop_diverged(&self, finding: String) -> Diverged {
+        let (guard, raft) = (&self.inner.divergence, self.raft().clone());
+        let (dir, reason) = (guard.dir.clone(), explain(&guard.dir, &finding));
+        if guard.reason.set(reason.clone()).is_err() {
+            return Diverged;
         }
-        if let Err(error) = raft.shutdown().await {
-            tracing::error!(%error, "cannot shut down Raft");
+        tracing::error!("{reason}");
+        tokio::spawn(async move {
+            let saved = tokio::task::spawn_blocking(move || save(&dir, &finding)).await;
+            if let Err(error) = saved.map_err(io::Error::other).and_then(|saved| saved) {
+                tracing::error!(%error, "cannot mark the data directory as diverged");
+            }
+            if let Err(error) = raft.shutdown().await {
+                tracing::error!(%error, "cannot shut down Raft");
+            }
+        });
+        Diverged
+    }
+}
+
+/// Detects divergence when the leader sends a snapshot instead of the conflicting entries.
+///
+/// A snapshot replaces the state but only extends the ledgers. Records of the lost history would
+/// stay in them, unnoticed by state checksums. So the leader's ledgers must continue ours.
+pub(super) struct SnapshotCheck<R: Replica> {
+    node: RaftNode<R>,
+    /// Where the compared ledgers ended before the snapshot.
+    ends: Vec<(Ledger, Space, u64)>,
+}
+
+impl<R: Replica> SnapshotCheck<R> {
+    /// Compares a received record with the one that this node has under its key. Blocks on the disk.
+    pub fn record(&self, space: Space, key: u64, value: &Bytes) -> io::Result<()> {
+        let mut ends = self.ends.iter();
+        if !ends.any(|(_, compared, end)| *compared == space && key < *end) {
+            return Ok(());
         }
+        let theirs = match space {
+            Space::Archive => marks::split(value.clone())?.0,
+            _ => value.clone(),
+        };
+        let ours = self.node.ledgers().get(space, key)?;
+        if ours.is_none_or(|ours| ours == theirs) {
+            return Ok(());
+        }
+        let finding = format!("record {key} of the {space:?} ledger differs from the leader's");
+        Err(io::Error::other(self.node.stop_diverged(finding)))
+    }
+
+    /// Checks that installing the snapshot has not shortened a ledger.
+    pub fn installed(&self) -> Result<(), Diverged> {
+        for (ledger, space, before) in &self.ends {
+            let now = self.node.inner.replica.ledger_keys(*ledger).end;
+            if now < *before {
+                return Err(self.node.stop_diverged(format!(
+                    "the leader's snapshot lacks the last {} records of this node's {space:?} ledger",
+                    before - now
+                )));
+            }
+        }
+        Ok(())
     }
 }
 

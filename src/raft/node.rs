@@ -7,6 +7,8 @@ use openraft::async_runtime::WatchReceiver;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
+use super::crash_loop::ApplyTracker;
+use super::divergence::DivergenceGuard;
 use super::election_hints::ElectionHints;
 use super::files::FileStore;
 use super::identity::Identity;
@@ -54,6 +56,8 @@ pub(super) struct Inner<R: Replica> {
     pub peer_addresses: PeerAddresses,
     pub identity: Identity,
     pub writer: Writer,
+    pub tracker: Arc<ApplyTracker>,
+    pub divergence: DivergenceGuard,
     pub workers: Workers,
     pub findings: Findings,
     /// Empty once the node is closed.
@@ -139,15 +143,16 @@ impl<R: Replica> RaftNode<R> {
             .eq([me])
     }
 
-    /// Waits until the node stops because its disk failed or its state is not consistent, and
-    /// returns the reason. Also returns when the node is closed.
+    /// Waits until the node stops because its disk failed, or its state is not consistent or has
+    /// diverged, and returns the reason. Also returns when the node is closed.
     pub async fn stopped(&self) -> String {
         let metrics = self.inner.raft.metrics();
         // The server metrics change seldom, the others with every entry. Both end with the node.
         let mut server_metrics = self.inner.raft.server_metrics();
         loop {
             if let Err(fatal) = &metrics.borrow_watched().running_state {
-                return fatal.to_string();
+                let diverged = self.inner.divergence.reason();
+                return diverged.unwrap_or_else(|| fatal.to_string());
             }
             if server_metrics.changed().await.is_err() {
                 return self.fatal_error_or("the node has ended".to_owned());
@@ -157,6 +162,9 @@ impl<R: Replica> RaftNode<R> {
 
     /// The error that stopped the node, if there is one. Other errors are mostly its consequences.
     pub(super) fn fatal_error_or(&self, other: String) -> String {
+        if let Some(diverged) = self.inner.divergence.reason() {
+            return diverged;
+        }
         match &self.inner.raft.metrics().borrow_watched().running_state {
             Err(fatal) => fatal.to_string(),
             Ok(()) => other,
@@ -180,6 +188,7 @@ impl<R: Replica> RaftNode<R> {
         let index = self.inner.index.clone();
         let _ = tokio::task::spawn_blocking(move || index.close()).await; // it can be made again
         let written = self.inner.writer.stop().await;
+        self.inner.tracker.close();
         drop(running);
         shutdown.and(written)
     }

@@ -10,9 +10,10 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{mpsc, oneshot};
 use tonic::{Request, Response, Status, Streaming};
 
+use super::divergence::SnapshotCheck;
 use super::network::{MAX_MESSAGE, convert};
 use super::node::RaftNode;
-use super::snapshot::{SnapshotFile, SnapshotReceiver};
+use super::snapshot::{SnapshotFile, SnapshotReceiver, ledger_space};
 use super::types::{NodeId, SnapshotMeta, TypeConfig};
 use super::{codec, storage};
 use crate::actors::Replica;
@@ -79,7 +80,7 @@ impl<R: Replica> Raft for RaftService<R> {
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Responses>, Status> {
         let (node, _) = self.authorize(&request)?;
-        let (requests, error) = decode(request.into_inner());
+        let (requests, error) = decode(node.clone(), request.into_inner());
         let answers = node.raft().stream_append(Box::pin(requests));
         let answers = answers.map(|answer| answer.map(convert::appended).map_err(stopped));
         let error = stream::once(error).filter_map(|error| async { error.ok().map(Err) });
@@ -131,10 +132,10 @@ impl<R: Replica> Raft for RaftService<R> {
         let node = node.clone();
         let ends = move || -> io::Result<LedgerEndsResponse> {
             Ok(LedgerEndsResponse {
-                audit: node.ledger_end(Ledger::Audit)?,
-                archive: node.ledger_end(Ledger::Archive)?,
-                payloads: node.ledger_end(Ledger::Payloads)?,
-                changes: node.ledger_end(Ledger::Changes)?,
+                audit: node.first_wanted(Ledger::Audit)?,
+                archive: node.first_wanted(Ledger::Archive)?,
+                payloads: node.first_wanted(Ledger::Payloads)?,
+                changes: node.first_wanted(Ledger::Changes)?,
             })
         };
         let ends = tokio::task::spawn_blocking(ends).await.map_err(stopped)?;
@@ -161,7 +162,8 @@ impl<R: Replica> Raft for RaftService<R> {
             bytes = head.length,
             "receiving a snapshot"
         );
-        let snapshot = receive(node, head.length, meta.clone(), parts).await?;
+        let check = Arc::new(node.check_snapshot(&vote, meta.last_log_id)?);
+        let snapshot = receive(node, head.length, meta.clone(), parts, Arc::clone(&check)).await?;
         let snapshot = snapshot.map_err(|error| {
             tracing::warn!(from, %error, "refused a snapshot");
             Status::aborted(format!("the snapshot cannot be kept: {error}"))
@@ -171,35 +173,49 @@ impl<R: Replica> Raft for RaftService<R> {
             .install_full_snapshot(vote, Snapshot { meta, snapshot })
             .await
             .map_err(stopped)?;
+        check.installed()?;
         Ok(Response::new(SnapshotResponse {
             vote: Some(convert::vote(&answer.vote)),
         }))
     }
 }
 
-/// The requests, until the connection breaks or a request is invalid. The receiver gets the error.
-fn decode(
+/// The requests, until the connection breaks, or a request is invalid or shows that this node has
+/// diverged. The receiver gets the error.
+fn decode<R: Replica>(
+    node: RaftNode<R>,
     incoming: Streaming<AppendRequest>,
 ) -> (
     impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static,
     oneshot::Receiver<Status>,
 ) {
     let (sender, receiver) = oneshot::channel();
-    let requests = stream::unfold((incoming, sender), |(mut incoming, sender)| async move {
-        match incoming
-            .message()
-            .await
-            .and_then(|request| request.map(convert::from_append).transpose())
-        {
-            Ok(Some(request)) => Some((request, (incoming, sender))),
-            Ok(None) => None,
-            Err(status) => {
-                let _ = sender.send(status); // the caller may be gone
-                None
+    let requests = stream::unfold(
+        (node, incoming, sender),
+        |(node, mut incoming, sender)| async move {
+            let message = incoming.message().await;
+            match message.and_then(|request| request.map(|one| checked(&node, one)).transpose()) {
+                Ok(Some(request)) => Some((request, (node, incoming, sender))),
+                Ok(None) => None,
+                Err(status) => {
+                    let _ = sender.send(status); // the caller may be gone
+                    None
+                }
             }
-        }
-    });
+        },
+    );
     (requests, receiver)
+}
+
+fn checked<R: Replica>(
+    node: &RaftNode<R>,
+    request: AppendRequest,
+) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
+    let request = convert::from_append(request)?;
+    let entries = request.entries.iter().map(|entry| entry.log_id);
+    let others = request.prev_log_id.into_iter().chain(request.leader_commit);
+    node.check_leader_log(&request.vote, others.chain(entries))?;
+    Ok(request)
 }
 
 /// Writes an incoming snapshot to disk and verifies it. The outer error is one of the connection,
@@ -209,6 +225,7 @@ async fn receive<R: Replica>(
     length: u64,
     meta: SnapshotMeta,
     mut parts: Streaming<SnapshotPart>,
+    check: Arc<SnapshotCheck<R>>,
 ) -> Result<io::Result<SnapshotFile>, Status> {
     let (forward, received) = mpsc::channel(QUEUE);
     let snapshots = Arc::clone(node.snapshots());
@@ -217,6 +234,7 @@ async fn receive<R: Replica>(
             SnapshotReceiver::begin(&snapshots, length)?,
             &meta,
             received,
+            &check,
         )
     });
     while let Some(part) = parts.message().await? {
@@ -228,20 +246,21 @@ async fn receive<R: Replica>(
     writing.await.map_err(stopped)
 }
 
-fn write(
+fn write<R: Replica>(
     mut receiver: SnapshotReceiver,
     meta: &SnapshotMeta,
     mut parts: mpsc::Receiver<SnapshotPart>,
+    check: &SnapshotCheck<R>,
 ) -> io::Result<SnapshotFile> {
     while let Some(part) = parts.blocking_recv() {
         match part.part {
             Some(Part::File(bytes)) => receiver.add_file_part(&bytes)?,
             Some(Part::Records(records)) => {
                 let space = u8::try_from(records.space).map_err(storage::damaged)?;
-                records
-                    .records
-                    .iter()
-                    .try_for_each(|record| receiver.add_record(space, record.key, &record.value))?;
+                for record in &records.records {
+                    check.record(ledger_space(space)?, record.key, &record.value)?;
+                    receiver.add_record(space, record.key, &record.value)?;
+                }
             }
             Some(Part::End(true)) => return receiver.finish(meta),
             _ => return Err(storage::damaged("an unknown part of a snapshot")),

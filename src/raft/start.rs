@@ -14,7 +14,9 @@ use tokio::sync::{Mutex, watch};
 
 use super::address::Address;
 use super::compaction::{CompactionPolicy, LogGrowth};
+use super::crash_loop::ApplyTracker;
 use super::data_dir::{DataDir, INDEX, OpenError};
+use super::divergence::{DivergenceGuard, check_not_diverged};
 use super::election_hints::ElectionHints;
 use super::erasure::Eraser;
 use super::expiry::Expiry;
@@ -167,6 +169,7 @@ async fn start<R: Replica>(
         identity,
         is_new,
     } = data;
+    check_not_diverged(dir)?;
     if is_new {
         save_identity(dir, &writer, &identity).await.map_err(disk)?;
     }
@@ -176,6 +179,8 @@ async fn start<R: Replica>(
         config.kept_log_bytes,
         &log.parts,
     ));
+    let log_end = log.last().map_or(0, |id| id.index);
+    let tracker = Arc::new(ApplyTracker::open(dir, log_end));
     let mut log = LogStore::open(log, Arc::clone(&reader), writer.clone())
         .await
         .map_err(disk)?;
@@ -196,7 +201,9 @@ async fn start<R: Replica>(
     let snapshot = snapshot.and_then(|newest| newest.meta.last_log_id);
     let network = mode.network(&identity, deps.ledgers.clone(), peer_addresses.clone());
     let settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
-    let mut machine = StateMachine::new(deps.clone());
+    let divergence = DivergenceGuard::new(dir, log.clone());
+    tracker.report(&mut log).await.map_err(disk)?;
+    let mut machine = StateMachine::new(deps.clone()).with_tracker(Arc::clone(&tracker));
     machine.recover(&mut log).await.map_err(disk)?;
     let raft = Raft::new(identity.node_id, Arc::new(settings), network, log, machine)
         .await
@@ -222,6 +229,8 @@ async fn start<R: Replica>(
         peer_addresses,
         identity,
         writer: deps.writer,
+        tracker,
+        divergence,
         workers,
         findings: Findings::default(),
         running: Mutex::new(Some(running)),

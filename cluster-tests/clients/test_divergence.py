@@ -1,0 +1,154 @@
+"""Follows "Diverged nodes" in docs/operating/trouble.md."""
+
+import hashlib
+import os
+import re
+import shutil
+
+import pytest
+import requests
+
+from conftest import PATIENCE, SECRET, eventually, start_cluster
+from offline import assert_identical, crash, create_group, exits, groups, log_entries, rejoin_empty, start_all, succeeds
+
+LOST = {f"lost{number}" for number in range(20)}
+# A node that was away needs a snapshot.
+COMPACTING = "[store]\nsnapshot_log_entries = 100\nkept_log_bytes = 0\n"
+
+
+@pytest.fixture
+def nodes(request):
+    nodes = start_cluster(config=getattr(request, "param", ""))
+    yield nodes
+    for node in nodes:
+        node.kill()
+
+
+def roll_back(nodes, later_writes):
+    """Makes two nodes lose writes that they and the first node have committed, and lets them continue without it."""
+    witness, restored, absent = nodes
+    restored.halt()
+    copy = shutil.copytree(restored.data, restored.data.with_name("copy"))
+    start_all([restored])
+    absent.halt()
+    for name in LOST:
+        create_group(witness, name)
+    crash(witness)
+    crash(restored)
+    shutil.rmtree(restored.data)
+    copy.rename(restored.data)
+    start_all([restored, absent])
+    for number in range(later_writes):
+        create_group(restored, f"later{number}")
+    assert not groups(absent) & LOST
+
+
+def assert_stops(node):
+    node._start()
+    assert exits(node) == 1
+    assert "has diverged from the cluster" in node.log[-1] and "move this directory away" in node.log[-1]
+
+
+@pytest.mark.parametrize("later_writes", [1, 60], ids=["the new log is shorter", "the new log is longer"])
+def test_a_node_whose_committed_entries_the_leader_lacks_stops_and_stays_down(nodes, later_writes):
+    witness, *others = nodes
+    roll_back(nodes, later_writes)
+    assert_stops(witness)
+
+    for node in others:
+        crash(node)
+    witness.log = []
+    assert_stops(witness)
+    assert "serving http" not in "".join(witness.log)
+    assert sum(entry["command"] == "groups.Create" for entry in log_entries(witness, "--limit", 1000)) >= len(LOST)
+
+    start_all(others)
+    rejoin_empty(witness)
+    assert groups(witness) == {f"later{number}" for number in range(later_writes)}
+    assert_identical(nodes)
+
+
+@pytest.mark.parametrize("nodes", [COMPACTING], indirect=True, ids=[""])
+@pytest.mark.parametrize("later_writes", [0, 40], ids=["the new ledger is shorter", "the new ledger is longer"])
+def test_a_snapshot_does_not_hide_the_divergence(nodes, later_writes):
+    witness, *others = nodes
+    roll_back(nodes, later_writes)
+    for node in others:
+        make_snapshot(node)
+    assert_stops(witness)
+    assert "Audit ledger" in witness.log[-1]
+
+
+def make_snapshot(node):
+    """Fills the log with entries that are not audited, until the node has taken two snapshots."""
+    seen = set()
+
+    def compacted():
+        for _ in range(10):
+            node.api("GET", "/cluster?checksum=true", own=True)
+        seen.update(node.data.glob("snapshots/*.snapshot"))
+        return len(seen) > 1
+
+    eventually(compacted, "two snapshots")
+
+
+def corrupt(node, text):
+    """Changes a letter in the snapshot of a stopped node and fixes the digest, as if memory had failed before it was written."""
+    file = max(node.data.glob("snapshots/*.snapshot"), key=os.path.getmtime)
+    content = file.read_bytes()[:-32]
+    assert text.encode() in content
+    content = content.replace(text.encode(), text.upper().encode())
+    file.write_bytes(content + hashlib.sha256(content).digest())
+
+
+def divergence(node):
+    page = requests.get(node.url + "/metrics", headers={"Authorization": SECRET}, timeout=PATIENCE).text
+    return int(re.search(r'^hearth_health_check_severity{check="divergence"} (\d)', page, re.MULTILINE)[1])
+
+
+@pytest.mark.parametrize("release", ["this", "old"], ids=["of this release", "of the last release"])
+def test_the_leader_finds_a_node_with_another_state_without_being_asked(release):
+    old = os.environ.get("OLD")
+    if release == "old" and not old:
+        pytest.skip("OLD names no binary of a release")
+    nodes = start_cluster(config="[cluster]\nformat = 2\n" + COMPACTING)
+    try:
+        *healthy, faulty = nodes
+        assert healthy[0].api("POST", "/groups", json={"name": "g", "description": "qzjxkvwpyfb"}).status_code == 201
+        make_snapshot(faulty)
+        faulty_id = faulty.api("GET", "/cluster", own=True).json()["nodeId"]
+        assert [divergence(node) for node in nodes] == [0, 0, 0]
+        for node in (faulty, *healthy):
+            crash(node)
+        corrupt(faulty, "zjxkvwpyf")
+        if release == "old":
+            faulty.command[0] = old
+        start_all(healthy)  # the first comparison is 30 seconds after this election
+        start_all([faulty])
+
+        eventually(lambda: all(divergence(node) == 3 for node in healthy), "the metric")
+        message = f"the state of node {faulty_id} has diverged from the majority"
+        assert message in healthy[0].api("GET", "/cluster", own=True).text
+        assert any(message in line for node in healthy for line in node.log)
+
+        faulty.halt()
+        rejoin_empty(faulty)
+        eventually(lambda: not any(divergence(node) for node in healthy), "the end of the finding")
+    finally:
+        for node in nodes:
+            node.kill()
+
+
+def test_the_data_of_the_stopped_node_can_be_kept_instead(nodes):
+    witness, *others = nodes
+    roll_back(nodes, 1)
+    assert_stops(witness)
+    for node in others:
+        crash(node)
+    succeeds(witness, "recover", "--yes")
+    start_all([witness])
+    for node in others:
+        rejoin_empty(node)
+        assert groups(node) == LOST
+    eventually(lambda: len(witness.voters()) == 3, "the vote of every node")
+    assert_identical(nodes)
