@@ -62,7 +62,7 @@ fn a_job_does_what_its_lines_say_and_a_dry_run_says_it_before() {
             .map(|one| one[name].clone())
             .collect::<Value>()
     };
-    assert_eq!(told("line"), json!([2, 3, 4, 5]));
+    assert_eq!(told("line"), json!([2, 4, 5, 6]));
     assert_eq!(told("status"), json!([409, 404, 405, 400]));
     let groups = client.json().get("/users/bob/groups").value();
     assert_eq!(groups["groupnames"], json!(["Night Shift"]));

@@ -1,8 +1,13 @@
 //! Takes in the lines of a job, and starts it once all are in the log.
 
+use std::time::Duration;
+
+use super::pacing::{Pacer, piece_lines};
 use crate::actions::{AuditText, Caller, Invalid, Service, ServiceError};
 use crate::state::encoding::{self, DecodeError};
-use crate::state::jobs::{Addition, Beginning, Command as Change, Line, Phase, Piece};
+use crate::state::jobs::{
+    Addition, Beginning, Command as Change, ExpectedError, ExpectedErrors, Line, Phase, Piece,
+};
 use crate::state::{Command, Reply};
 
 /// How many lines one entry carries out, and about how many bytes they have.
@@ -10,6 +15,8 @@ const TOGETHER: usize = 64;
 const TOGETHER_BYTES: usize = 256 << 10;
 /// How many bytes one entry brings.
 const SENT: usize = 1 << 20;
+/// How many pieces one entry brings.
+const PIECES_SENT: usize = 1024;
 
 /// A job that is coming.
 pub struct Intake<'s> {
@@ -24,6 +31,9 @@ pub struct Intake<'s> {
     lines: Vec<Line>,
     size: usize,
     pieces: Vec<Piece>,
+    /// By line number, for the lines that have not been sent yet.
+    expected: Vec<(u64, ExpectedError)>,
+    pacer: Pacer,
     is_started: bool,
 }
 
@@ -62,6 +72,8 @@ impl<'s> Intake<'s> {
             lines: Vec::new(),
             size: 0,
             pieces: Vec::new(),
+            expected: Vec::new(),
+            pacer: Pacer::default(),
             is_started: begun.is_none_or(|job| job.phase != Phase::Arrives),
         })
     }
@@ -87,14 +99,35 @@ impl<'s> Intake<'s> {
     pub async fn add(&mut self, line: Line, size: usize) -> Result<(), ServiceError> {
         self.lines.push(line);
         self.size += size;
-        if self.lines.len() >= TOGETHER || self.size >= TOGETHER_BYTES {
+        if self.lines.len() >= piece_lines(self.caller, TOGETHER) || self.size >= TOGETHER_BYTES {
             self.close_piece()?;
         }
+        if self.expected.len() >= TOGETHER {
+            self.send_expected().await?;
+        }
         let waiting: usize = self.pieces.iter().map(|piece| piece.lines.len()).sum();
-        match waiting >= SENT {
+        match waiting >= SENT || self.pieces.len() >= PIECES_SENT {
             true => self.send().await,
             false => Ok(()),
         }
+    }
+
+    /// Records the error to report if the state refuses this line for the expected reason.
+    pub fn expect_error(&mut self, line: u64, expected: ExpectedError) {
+        self.expected.push((line, expected));
+    }
+
+    async fn send_expected(&mut self) -> Result<(), ServiceError> {
+        let (job, errors) = (self.job, std::mem::take(&mut self.expected));
+        let state = self.service.local_for(self.caller);
+        if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.takes_expected(job) {
+            return Ok(());
+        }
+        let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
+        self.service
+            .act_unnoted(self.caller, expect)
+            .await
+            .map(drop)
     }
 
     fn close_piece(&mut self) -> Result<(), ServiceError> {
@@ -116,6 +149,7 @@ impl<'s> Intake<'s> {
     }
 
     async fn send(&mut self) -> Result<(), ServiceError> {
+        self.send_expected().await?;
         let pieces = std::mem::take(&mut self.pieces);
         let count: u64 = pieces.iter().map(|piece| piece.count).sum();
         let add = Change::Add(Addition {
@@ -130,29 +164,40 @@ impl<'s> Intake<'s> {
         Ok(())
     }
 
-    /// All lines are there: the job starts. Who only tries it has all of it done at once.
+    /// All lines are there: the job starts.
     ///
     /// # Errors
     /// There was none, or the cluster cannot answer.
-    pub async fn finish(mut self) -> Result<u64, ServiceError> {
+    pub async fn finish(&mut self) -> Result<(), ServiceError> {
         self.close_piece()?;
         self.send().await?;
         if self.sent == 0 {
             return Err(Invalid::Missing("A line").into());
         }
         let start = Command::Jobs(Change::Start(self.job));
-        self.service.act_unnoted(self.caller, start).await?;
-        while self.caller.is_trying() && self.is_running().await? {
-            let go_on = Command::Jobs(Change::GoOn(self.job));
-            self.service.act_unnoted(self.caller, go_on).await?;
-        }
-        Ok(self.job)
+        self.service.act_unnoted(self.caller, start).await.map(drop)
     }
 
-    async fn is_running(&self) -> Result<bool, ServiceError> {
+    /// Advances a dry run, which the leader does not know of. Returns how long to wait before the next
+    /// call, or `None` when the job is over.
+    ///
+    /// # Errors
+    /// The cluster cannot answer.
+    pub async fn run_next_piece(&mut self) -> Result<Option<Duration>, ServiceError> {
         let state = self.service.read_for(self.caller).await?;
-        let job = state.jobs.get(self.job);
-        Ok(job.is_some_and(|job| job.phase == Phase::Runs))
+        if state
+            .jobs
+            .get(self.job)
+            .is_none_or(|job| job.phase != Phase::Runs)
+        {
+            return Ok(None);
+        }
+        if let Some(wait) = self.pacer.charge(self.service, &state, self.job).await {
+            return Ok(Some(wait));
+        }
+        let go_on = Command::Jobs(Change::GoOn(self.job));
+        self.service.act_unnoted(self.caller, go_on).await?;
+        Ok(Some(Duration::ZERO))
     }
 
     /// The job cannot be handed in: nothing of it is carried out.

@@ -1,10 +1,12 @@
 //! What the leader does for jobs. It only says when to go on, so another one can do it at any time.
 
-use std::sync::{Arc, Weak};
+use std::collections::HashMap;
+use std::sync::Weak;
 use std::time::Duration;
 
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
+use super::pacing::Pacer;
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::state::Command;
@@ -21,6 +23,7 @@ const SILENCE: Duration = Duration::from_secs(300);
 pub async fn carry_out(service: Weak<Service>) {
     let mut rounds = interval(ROUND);
     rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut pacers = HashMap::new();
     loop {
         rounds.tick().await;
         loop {
@@ -28,7 +31,7 @@ pub async fn carry_out(service: Weak<Service>) {
                 return;
             };
             let began = Instant::now();
-            match service.go_on().await {
+            match service.go_on(&mut pacers).await {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(error) => {
@@ -44,17 +47,27 @@ pub async fn carry_out(service: Weak<Service>) {
 }
 
 impl Service {
-    /// Carries out the next piece of each job. The answer is whether there was any.
-    async fn go_on(&self) -> Result<bool, ServiceError> {
+    /// Carries out the next piece of each job that is within its rate limit. The answer is whether there was any.
+    async fn go_on(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
         if !self.parts.gauges.read().leads {
             return Ok(false);
         }
-        let now = Timestamp::now();
-        let next = |(number, job): (u64, &Arc<Job>)| match job.phase {
-            Phase::Runs => Some(Change::GoOn(number)),
-            _ => is_forgotten(job, now).then_some(Change::Forget(number)),
-        };
-        let changes: Vec<Change> = self.local().jobs.iter().filter_map(next).collect();
+        let (now, state) = (Timestamp::now(), self.local());
+        pacers.retain(|number, _| state.jobs.get(*number).is_some_and(|job| !job.is_over()));
+        let mut changes = Vec::new();
+        for (number, job) in state.jobs.iter() {
+            if job.phase == Phase::Runs {
+                let wait = pacers
+                    .entry(number)
+                    .or_default()
+                    .charge(self, &state, number)
+                    .await;
+                changes.extend(wait.is_none().then_some(Change::GoOn(number)));
+            } else if is_forgotten(job, now) {
+                changes.push(Change::Forget(number));
+            }
+        }
+        drop(state);
         let is_any = !changes.is_empty();
         for change in changes {
             self.act_repeatedly(Command::Jobs(change)).await?;

@@ -2,6 +2,8 @@
 
 mod intake;
 mod leader;
+mod pacing;
+mod simulation;
 
 use crate::state::Command;
 use crate::state::jobs::{Command as Change, Job};
@@ -10,6 +12,7 @@ use super::{AuditText, Caller, Service, ServiceError};
 
 pub use intake::Intake;
 pub use leader::carry_out;
+pub use simulation::Simulation;
 
 /// Whether somebody may see a job. Who can do everything sees all of them.
 pub fn is_seen(job: &Job, caller: &Caller) -> bool {

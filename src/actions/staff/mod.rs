@@ -9,6 +9,7 @@ mod words;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::{Deserialize, Serialize};
 
+use crate::base::scopes::{Area, Scope};
 use crate::base::secrets::Secret;
 use crate::state::Refusal;
 use crate::state::jobs::{Flaw, Line};
@@ -22,6 +23,26 @@ use plan::{Change, Newcomer, Plan};
 const TOGETHER: usize = 64;
 /// How many other changes are under way at once.
 const AT_ONCE: usize = 32;
+
+/// The scope that every list needs.
+pub const WRITE_USERS: Scope = Scope {
+    area: Area::Users,
+    writes: true,
+};
+const READ_GROUPS: Scope = Scope {
+    area: Area::Groups,
+    writes: false,
+};
+
+/// A list is compared with the stored data, so even one that changes nothing reveals that data.
+fn check_scopes(caller: &Caller, people: &[Person]) -> Result<(), Refusal> {
+    let has_groups = people.iter().any(|person| person.groups.is_some());
+    let mut needed = [WRITE_USERS]
+        .into_iter()
+        .chain(has_groups.then_some(READ_GROUPS));
+    let missing = needed.find(|scope| !caller.has(*scope));
+    missing.map_or(Ok(()), |scope| Err(Refusal::LacksScope(scope)))
+}
 
 /// A line of the list. What it leaves out stays as it is.
 #[derive(Clone, Debug, Default)]
@@ -92,6 +113,7 @@ impl Service {
         rules: Rules,
         got_on: impl Fn(),
     ) -> Result<Taken, ServiceError> {
+        check_scopes(caller, &people)?;
         // The key of the request is for one action, and this is repeated without it.
         let caller = &Caller {
             key: None,
@@ -143,6 +165,7 @@ impl Service {
         rules: Rules,
         mut take: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
     ) -> Result<(), ServiceError> {
+        check_scopes(caller, &people)?;
         let plan = Plan::new(&*self.read_for(caller).await?, self, people, rules)?;
         for refused in plan.refused {
             let requests = Err(flaw(refused.why, refused.username));

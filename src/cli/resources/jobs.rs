@@ -87,7 +87,8 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     let bytes = prompt::read(file)?;
     let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
     asked.path += &query(verb.target, matches)?;
-    let content_type = match bytes.trim_ascii_start().starts_with(b"{") {
+    let text = bytes.strip_prefix("\u{FEFF}".as_bytes()).unwrap_or(&bytes);
+    let content_type = match text.trim_ascii_start().starts_with(b"{") {
         true => "application/x-ndjson",
         false => "text/csv",
     };
@@ -105,6 +106,9 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
             Err(format!("some lines failed: hearth job failures {id}").into())
         }
         (Some(1..), _) => Err("some lines would fail".into()),
+        _ if job["state"] == "stopped" => {
+            Err("the job was stopped before all lines were executed".into())
+        }
         _ => Ok(()),
     }
 }

@@ -1,30 +1,27 @@
 //! Jobs: many requests in one upload. `/hearth/v1/jobs`
 
+mod errors;
+mod lines;
 mod upload;
 
-use std::future::ready;
-use std::pin::pin;
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
-use bytes::Bytes;
-use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
+use tokio::time::sleep;
 
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, Call, DONE};
-use super::server::inner::Inner;
+use super::server::permission::{check_scope, limited};
 use super::staff;
 use crate::actions::ServiceError;
 use crate::actions::jobs::{Intake, is_seen};
+use crate::actions::staff::WRITE_USERS;
 use crate::http::reading::BodyError;
-use crate::state::jobs::{Failure, Flaw, Job, Line, Phase};
+use crate::state::jobs::{Failure, Job, Line, Phase};
 use crate::state::{Refusal, State};
 
 use upload::Upload;
-
-/// How many lines are understood at once for each thread that hashes passwords.
-const AHEAD: usize = 2;
 
 /// `POST /hearth/v1/jobs`
 pub async fn create(mut call: Call) -> Result<Answer> {
@@ -36,6 +33,11 @@ pub async fn create(mut call: Call) -> Result<Answer> {
             return Err(ApiError::illegal(message, other));
         }
     };
+    check_scope(
+        &call.caller,
+        call.is_table.then_some(WRITE_USERS),
+        &call.path,
+    )?;
     let limits = &call.service.config().limits;
     let (patience, longest) = (limits.request_timeout(), limits.body_bytes);
     let payload = call.upload.take();
@@ -47,7 +49,7 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     if !intake.is_started() {
         let taken = match call.is_table {
             true => take_table(&mut call, upload, &mut intake).await,
-            false => take_lines(&call, upload, &mut intake).await,
+            false => lines::read(&call, upload, &mut intake).await,
         };
         if let Err(error) = taken {
             // What the cluster could not do now is handed in again, and goes on where it was.
@@ -57,6 +59,9 @@ pub async fn create(mut call: Call) -> Result<Answer> {
             return Err(error);
         }
         intake.finish().await?;
+        if call.caller.is_trying() {
+            complete_dry_run(&call, &mut intake).await?;
+        }
     }
     let state = call.service.read_for(&call.caller).await?;
     let found = state
@@ -72,52 +77,20 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     Ok(Answer::json(StatusCode::ACCEPTED, &entity))
 }
 
-/// Takes in a request per line.
-async fn take_lines(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Result<()> {
-    let lines = stream::unfold(upload, async |mut upload| {
-        let line = upload.line().await.transpose()?;
-        Some((line, upload))
-    });
-    let is_blank = |line: &Bytes| line.trim_ascii().is_empty();
-    let lines = lines.filter(|line| ready(!line.as_ref().is_ok_and(is_blank)));
-    let known = usize::try_from(intake.known()).unwrap_or(usize::MAX);
-    let lines = stream::iter(1..).zip(lines).skip(known);
-    let understood = lines.map(|(number, line)| async move {
-        let line = line.map_err(|error| unread(error, call))?;
-        Ok::<_, ApiError>((understand(call, number, &line).await?, line.len()))
-    });
-    let at_once = call.service.parts.hasher.threads() * AHEAD;
-    let mut understood = pin!(understood.buffered(at_once));
-    while let Some(line) = understood.next().await {
-        let (line, size) = line?;
-        intake.add(line, size).await?;
+/// Runs all lines of a dry run within its request. They wait for the rate limit like those of a real
+/// job, but only as long as a request may be idle.
+async fn complete_dry_run(call: &Call, intake: &mut Intake<'_>) -> Result<()> {
+    let max_wait = call.service.config().limits.request_timeout() / 2;
+    let key = call.caller.api_key.as_ref();
+    let rate = key.and_then(|(_, key)| key.rights.rate);
+    while let Some(wait) = intake.run_next_piece().await? {
+        if let Some(rate) = rate.filter(|_| wait > max_wait) {
+            return Err(limited(rate, wait, &call.path));
+        }
         call.deadline.put_off();
+        sleep(wait).await;
     }
     Ok(())
-}
-
-/// Takes a line to its handler, which decides everything uncertain, and keeps the commands.
-async fn understand(call: &Call, number: u64, line: &[u8]) -> Result<Line> {
-    let inner = serde_json::from_slice::<Inner>(line).map_err(|error| {
-        let message = format!("Could not parse the line: {error}");
-        ApiError::illegal(message, &call.path)
-    });
-    let (caller, keeper) = call.caller.keeping();
-    let sent = match inner {
-        Ok(inner) => inner.send(call, caller).await,
-        Err(error) => Err(error),
-    };
-    let requests = match sent {
-        Ok(()) => Ok(keeper.take()),
-        Err(error) if error.status.is_server_error() => return Err(error),
-        Err(error) => Err(Flaw {
-            status: error.status.as_u16(),
-            exception: error.exception.into(),
-            message: error.message.into_owned(),
-            resource: error.resource,
-        }),
-    };
-    Ok(Line { number, requests })
 }
 
 /// Takes in a list of people.
@@ -225,7 +198,7 @@ fn failed(state: &State, job: u64) -> Value {
     let failure = |(line, why): (u64, &Arc<Failure>)| {
         let error = match &**why {
             Failure::Wrong(flaw) => flaw.clone(),
-            Failure::Refused(refusal) => told(refusal),
+            Failure::Refused(refusal) => errors::of_refusal(refusal),
         };
         json!({
             "line": line,
@@ -236,29 +209,4 @@ fn failed(state: &State, job: u64) -> Value {
         })
     };
     state.jobs.failures(job).map(failure).collect()
-}
-
-fn told(refusal: &Refusal) -> Flaw {
-    let error = ApiError::from(ServiceError::from(refusal.clone()));
-    let is_absent = matches!(
-        refusal,
-        Refusal::UserNotFound(_)
-            | Refusal::GroupNotFound(_)
-            | Refusal::ContactNotFound(_)
-            | Refusal::PropertyNotFound(_)
-            | Refusal::ServiceNotFound(_)
-            | Refusal::RoomNotFound(_)
-            | Refusal::KeyNotFound(_)
-    );
-    let status = if is_absent {
-        StatusCode::NOT_FOUND
-    } else {
-        error.status
-    };
-    Flaw {
-        status: status.as_u16(),
-        exception: error.exception.into(),
-        message: refusal.to_string(),
-        resource: None,
-    }
 }

@@ -26,10 +26,11 @@ pub async fn heed(
         let message = "This cannot be tried";
         return Err(ApiError::illegal(message, DRY_RUN));
     }
-    let state = service.read().await?;
-    // Its key would belong to the request that is meant.
+    let state = service.read_for(&caller).await?;
+    // The idempotency key belongs to the real request, and a job must not keep these commands.
     let caller = Caller {
         key: None,
+        keeper: None,
         ..caller
     };
     Ok(caller.trying(&state))

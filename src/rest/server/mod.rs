@@ -2,14 +2,15 @@
 
 pub mod auth;
 mod conditions;
+mod dispatch;
 mod docs;
 pub mod dry_run;
 mod idempotency;
-pub mod inner;
 mod item;
+pub mod job_line;
 mod metrics;
 mod pages;
-mod permission;
+pub mod permission;
 mod pipeline;
 mod position;
 pub mod request_metrics;

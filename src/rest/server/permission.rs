@@ -4,22 +4,17 @@ use std::time::Duration;
 
 use actix_web::http::StatusCode;
 
+use crate::actions::jobs::is_seen;
 use crate::actions::{Caller, Service};
+use crate::base::scopes::Scope;
 use crate::rest::request::error::{ApiError, Result};
-use crate::rest::routes::Endpoint;
+use crate::rest::routes::Route;
 use crate::state::rights::Rate;
 
-/// Whether the caller can use this endpoint now.
-///
 /// # Errors
-/// 403 if the caller lacks a scope, 429 if the limit of the key is reached.
-pub async fn check(
-    service: &Service,
-    caller: &Caller,
-    endpoint: &Endpoint,
-    path: &str,
-) -> Result<()> {
-    if let Some(scope) = endpoint.scope().filter(|scope| !caller.has(*scope)) {
+/// 403 if the caller lacks the scope.
+pub fn check_scope(caller: &Caller, scope: Option<Scope>, path: &str) -> Result<()> {
+    if let Some(scope) = scope.filter(|scope| !caller.has(*scope)) {
         // RFC 6750 §3.1.
         let told = format!(r#"Bearer error="insufficient_scope", scope="{scope}""#);
         let article = if caller.api_key.is_some() { "The " } else { "" };
@@ -29,9 +24,34 @@ pub async fn check(
             ..ApiError::plain(StatusCode::FORBIDDEN, path)
         });
     }
+    Ok(())
+}
+
+/// Charges a request to the caller's API key.
+///
+/// # Errors
+/// 429 if the rate limit of the key is reached.
+pub(super) async fn check_rate(
+    service: &Service,
+    caller: &Caller,
+    route: &Route,
+    params: &[String],
+    path: &str,
+) -> Result<()> {
     let Some((name, key)) = &caller.api_key else {
         return Ok(());
     };
+    // A job can use the whole rate of its key, which must still be able to watch and stop it.
+    let job = params.first().filter(|_| route.path == "/jobs/{job}");
+    if let Some(job) = job.and_then(|job| job.parse().ok())
+        && service
+            .local()
+            .jobs
+            .get(job)
+            .is_some_and(|job| is_seen(job, caller))
+    {
+        return Ok(());
+    }
     match (key.rights.rate, service.count_request(name, key).await) {
         (Some(rate), Some(wait)) => Err(limited(rate, wait, path)),
         _ => Ok(()),
@@ -39,7 +59,7 @@ pub async fn check(
 }
 
 /// 429, with the headers of draft-ietf-httpapi-ratelimit-headers-10.
-fn limited(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> ApiError {
+pub fn limited(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> ApiError {
     let wait = u32::try_from(wait.as_millis().div_ceil(1000)).unwrap_or(seconds);
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let left = format!(r#""key";r=0;t={wait}"#);

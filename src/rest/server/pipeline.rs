@@ -1,8 +1,6 @@
-//! Takes every request of the API through the same checks in the same order, and then to its
-//! handler.
+//! The HTTP side of the API: authenticates a request, passes it to [`dispatch`], and writes the
+//! response.
 
-use std::cell::Cell;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -14,26 +12,18 @@ use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
 
 use super::auth::{self, Identity, allows_address, authenticate, client_address};
-use super::conditions::{Conditions, Tagged};
-use super::dry_run;
-use super::idempotency::key;
-use super::item::Resource;
-use super::request_metrics;
+use super::conditions::Conditions;
+use super::dispatch::{Request, Target, dispatch, too_large};
 use super::respond::{Heads, refuse, respond, with_headers};
-use super::{pages, permission, position};
-use crate::actions::{Caller, Service, ServiceError};
-use crate::base::jid::Domain;
-use crate::base::userref::{PathUser, path_user};
+use super::{idempotency, position, request_metrics};
+use crate::actions::{Caller, Key, Service};
 use crate::http::HttpService;
 use crate::http::reading::{self, BodyError};
 use crate::rest::entities::Format;
+use crate::rest::request::Live;
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::negotiation::{self, BadContentType};
-use crate::rest::request::path::{Query, segments};
-use crate::rest::request::{Answer, Call, Deadline, Headers, Live};
-use crate::rest::routes::{Access, Base, Endpoint, Gives, Route, Takes, find, is_below_public};
-use crate::state::{Refusal, RequestId};
-use crate::telemetry::metrics::Bound;
+use crate::rest::routes::{Access, Endpoint, Gives, Takes};
 
 /// Reads may be answered from this node's state as it is: `local`.
 const CONSISTENCY: &str = "x-hearth-consistency";
@@ -41,41 +31,6 @@ const CONSISTENCY: &str = "x-hearth-consistency";
 /// The API, as it answers requests.
 pub struct Api {
     service: Arc<Service>,
-}
-
-/// Where the path of a request leads.
-pub(super) struct Target {
-    base: Base,
-    segments: Vec<String>,
-    pub(super) route: Option<(&'static Route, Vec<String>)>,
-}
-
-impl Target {
-    /// `None` outside the API. A path that cannot be decoded is 400.
-    pub(super) fn of(path: &str) -> Option<Result<Self>> {
-        let (base, below) = Base::ALL.into_iter().find_map(|base| {
-            let below = path.strip_prefix(base.path())?;
-            let fits = below.is_empty() || below.starts_with('/');
-            fits.then_some((base, below))
-        })?;
-        let target = |segments: Vec<String>| Self {
-            base,
-            route: find(base, &segments),
-            segments,
-        };
-        let bad = |_| ApiError::plain(StatusCode::BAD_REQUEST, path);
-        Some(segments(below).map(target).map_err(bad))
-    }
-
-    /// Who may call. An unknown path needs credentials, unless it is below one that is open.
-    fn access(&self) -> Access {
-        match &self.route {
-            // Decided on the route, never on the text of the path.
-            Some((route, _)) => route.access(),
-            None if is_below_public(self.base, &self.segments) => Access::Public,
-            None => Access::Admin,
-        }
-    }
 }
 
 impl HttpService for Api {
@@ -122,115 +77,32 @@ impl Api {
         let path = &heads.path;
         let target = target?;
         let caller = self.admit(request, path, target.access()).await?;
-        let (route, params) = target
-            .route
-            .ok_or_else(|| ApiError::plain(StatusCode::NOT_FOUND, path))?;
-        if *request.method() == Method::OPTIONS {
+        if let Some((route, _)) = &target.route
+            && *request.method() == Method::OPTIONS
+        {
             return Ok(with_headers(StatusCode::OK)
                 .insert_header((header::ALLOW, route.allow()))
                 .finish());
         }
-        let endpoint = route.endpoint(request.method()).ok_or_else(|| ApiError {
-            allow: Some(route.allow()),
-            ..ApiError::plain(StatusCode::METHOD_NOT_ALLOWED, path)
-        })?;
-        permission::check(&self.service, &caller, endpoint, path).await?;
-        let content = content(endpoint, heads, has_body(request))?;
-        let accept = accept(endpoint, heads)?;
-        let (body, upload) = match endpoint.takes {
-            Takes::Upload => (Bytes::new(), Some(payload)),
-            _ => (self.body(endpoint, request, payload, path).await?, None),
+        let incoming = Incoming {
+            request,
+            heads,
+            payload: Some(payload),
+            timeout: self.service.config().limits.request_timeout(),
         };
-        let key = key(request, &caller.name, &body)?;
-        let caller = Caller { key, ..caller };
-        let query = Query::parse(request.query_string());
-        let caller = dry_run::heed(&self.service, endpoint, &query, caller).await?;
-        if let Some(answer) = self.answered_before(endpoint, &caller).await? {
-            return Ok(respond((answer, None), None, heads));
-        }
-        let consistency = request.headers().get(CONSISTENCY);
-        let local_reads = query.get("consistency") == Some("local")
-            || consistency.is_some_and(|value| value == "local");
-        let has_pages = pages::are_asked(endpoint, &query);
-        let (deadline, headers) = (Deadline::new(self.patience()), Headers::default());
-        let shown = Rc::new(Cell::new(None));
-        let call = Call {
-            deadline: deadline.clone(),
-            headers: headers.clone(),
-            upload,
-            is_table: heads.has_table(),
-            read: None,
-            start: None,
-            shown: Rc::clone(&shown),
-            live: live(request),
-            user: user(route, &params, self.service.domain()),
-            service: Arc::clone(&self.service),
-            caller,
-            path: path.clone(),
-            params,
-            query,
-            body,
-            content,
-            accept,
-            local_reads,
-        };
-        let conditions = match Conditions::of(request)? {
-            None if route.path.starts_with("/keys") => Some(Conditions::default()),
-            conditions => conditions,
-        };
-        let is_new = target.base == Base::Hearth || conditions.is_some() || has_pages;
-        let handled = handle(endpoint, route, call, conditions);
-        let answer = deadline.limit(handled).await.ok_or_else(|| {
-            Bound::RequestTime.hit();
-            ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)
-        })?;
-        let answer = answer.map_err(|error| error.about(path))?;
-        let applied = local_reads.then(|| self.service.local().index);
-        let mut response = respond(answer, applied, heads);
-        for (name, value) in headers.take() {
+        let handled = dispatch(&self.service, target, caller, incoming, None).await?;
+        let applied = handled.is_local_read.then(|| self.service.local().index);
+        let mut response = respond(handled.answer, applied, heads);
+        for (name, value) in handled.headers.take() {
             if let Ok(value) = HeaderValue::from_str(&value) {
                 let name = HeaderName::from_static(name);
                 response.headers_mut().append(name, value);
             }
         }
-        let shown = shown.get().filter(|_| endpoint.method == Method::GET);
-        if let Some(index) = shown.filter(|_| is_new) {
+        if let Some(index) = handled.position {
             position::tell(&mut response, self.service.position(index));
         }
         Ok(response)
-    }
-
-    /// The answer to a retry of a write that was done under its key. Its handler would look at the
-    /// state, which others may have changed since.
-    async fn answered_before(
-        &self,
-        endpoint: &Endpoint,
-        caller: &Caller,
-    ) -> Result<Option<Answer>> {
-        // Only the answer to these is known without a handler.
-        let Some(key) = caller
-            .key
-            .filter(|_| matches!(endpoint.gives, Gives::Nothing))
-        else {
-            return Ok(None);
-        };
-        let state = self.service.read().await?;
-        match state
-            .requests
-            .recall(RequestId(key.id), Some(key.fingerprint))
-        {
-            Some(Ok(_)) => Ok(StatusCode::from_u16(endpoint.success)
-                .ok()
-                .map(Answer::Empty)),
-            Some(Err(refusal @ Refusal::RequestMismatch)) => {
-                Err(ServiceError::from(refusal).into())
-            }
-            Some(Err(_)) | None => Ok(None),
-        }
-    }
-
-    fn patience(&self) -> Duration {
-        self.service.config().limits.request_timeout()
     }
 
     /// Who calls, if they may.
@@ -264,31 +136,72 @@ impl Api {
         }
         Ok(who.caller(address))
     }
+}
 
-    async fn body(
-        &self,
-        endpoint: &Endpoint,
-        request: &HttpRequest,
-        payload: Payload,
-        path: &str,
-    ) -> Result<Bytes> {
-        let limits = &self.service.config().limits;
-        let most = match endpoint.takes {
-            Takes::Nothing | Takes::Upload => return Ok(Bytes::new()),
-            Takes::Bulk(_) | Takes::Lines | Takes::Table => limits.bulk_body_bytes,
-            Takes::Entity(_) | Takes::Vcard | Takes::Json => limits.body_bytes,
+/// An HTTP request whose body has not been read yet.
+struct Incoming<'r> {
+    request: &'r HttpRequest,
+    heads: &'r Heads,
+    payload: Option<Payload>,
+    /// How long the body may take.
+    timeout: Duration,
+}
+
+impl Request for Incoming<'_> {
+    const IS_RATE_LIMITED_ON_ARRIVAL: bool = true;
+
+    fn method(&self) -> &Method {
+        self.request.method()
+    }
+
+    fn path(&self) -> &str {
+        &self.heads.path
+    }
+
+    fn query(&self) -> &str {
+        self.request.query_string()
+    }
+
+    fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
+        let content = content(endpoint, self.heads, has_body(self.request))?;
+        Ok((content, accept(endpoint, self.heads)?))
+    }
+
+    async fn body(&mut self, _: &Endpoint, max_bytes: usize) -> Result<Bytes> {
+        let Some(payload) = self.payload.take() else {
+            return Ok(Bytes::new());
         };
-        let read = reading::read(request, payload, most, self.patience()).await;
+        let read = reading::read(self.request, payload, max_bytes, self.timeout).await;
         read.map_err(|error| match error {
-            BodyError::TooLarge => ApiError::new(
-                StatusCode::PAYLOAD_TOO_LARGE,
-                "IllegalArgumentException",
-                format!("The body is larger than {most} bytes"),
-                path,
-            ),
-            BodyError::TooLate => ApiError::plain(StatusCode::REQUEST_TIMEOUT, path),
-            BodyError::Broken => ApiError::plain(StatusCode::BAD_REQUEST, path),
+            BodyError::TooLarge => too_large(max_bytes, self.path()),
+            BodyError::TooLate => ApiError::plain(StatusCode::REQUEST_TIMEOUT, self.path()),
+            BodyError::Broken => ApiError::plain(StatusCode::BAD_REQUEST, self.path()),
         })
+    }
+
+    fn upload(&mut self) -> Option<Payload> {
+        self.payload.take()
+    }
+
+    fn conditions(&self) -> Result<Option<Conditions>> {
+        Conditions::of(self.request)
+    }
+
+    fn idempotency_key(&self, caller: &str, body: &[u8]) -> Result<Option<Key>> {
+        idempotency::key(self.request, caller, body)
+    }
+
+    fn is_table(&self) -> bool {
+        self.heads.has_table()
+    }
+
+    fn wants_local_reads(&self) -> bool {
+        let consistency = self.request.headers().get(CONSISTENCY);
+        consistency.is_some_and(|value| value == "local")
+    }
+
+    fn live(&self) -> Option<Live> {
+        live(self.request)
     }
 }
 
@@ -301,46 +214,6 @@ fn live(request: &HttpRequest) -> Option<Live> {
     is_wanted.then(|| Live {
         last_event: headers.get("last-event-id").and_then(text),
     })
-}
-
-/// Calls the handler, and decides the conditions of the request.
-pub(super) async fn handle(
-    endpoint: &Endpoint,
-    route: &Route,
-    mut call: Call,
-    conditions: Option<Conditions>,
-) -> Result<Tagged> {
-    let Some(conditions) = conditions else {
-        let answer = match endpoint.is_read() {
-            true => pages::read(endpoint, call).await,
-            false => (endpoint.handler)(call).await,
-        };
-        return Ok((answer?, None));
-    };
-    let resource = Resource::of(route, &call);
-    if endpoint.method == Method::GET {
-        let version = conditions.version(&mut call, resource).await?;
-        return conditions
-            .tag(version, pages::read(endpoint, call).await?)
-            .await;
-    }
-    conditions.guard(&mut call, resource)?;
-    let (service, condition) = (Arc::clone(&call.service), call.caller.condition.clone());
-    let answer = (endpoint.handler)(call).await?;
-    if let Some(condition) = condition
-        && !condition.is_met(&*service.read().await?)
-    {
-        return Err(ServiceError::from(Refusal::PreconditionFailed).into());
-    }
-    Ok((answer, None))
-}
-
-/// The user that the path names.
-pub(super) fn user(route: &Route, params: &[String], domain: &Domain) -> PathUser {
-    match params.first() {
-        Some(name) if route.path.contains("{username}") => path_user(name, domain),
-        _ => PathUser::Invalid,
-    }
 }
 
 fn has_body(request: &HttpRequest) -> bool {

@@ -33,6 +33,13 @@ pub struct Flaw {
     pub resource: Option<String>,
 }
 
+/// A refusal that a simulation of the job has predicted for a line, and how the line's endpoint words it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExpectedError {
+    pub refusal: Refusal,
+    pub error: Flaw,
+}
+
 /// Why a line was not carried out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {

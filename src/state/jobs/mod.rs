@@ -4,7 +4,9 @@
 //! and the same entry notes what became of it. So nothing is done twice, whatever dies meanwhile, and
 //! a new leader needs to know nothing but that there is more to do.
 
+mod admission;
 mod batch;
+mod by_line;
 mod job;
 #[cfg(test)]
 mod tests;
@@ -20,18 +22,15 @@ use super::{Authority, Collection, Context, Effect, Facts, Output, Records, Refu
 use crate::base::formats::Since;
 
 pub use batch::{Batch, Progress};
-pub use job::{Failure, Flaw, Job, Line, Phase, Request};
+use by_line::ByLine;
+pub use job::{ExpectedError, Failure, Flaw, Job, Line, Phase, Request};
 
-/// How many jobs can be under way.
-const AT_ONCE: usize = 4;
-/// How many are known. The oldest that is over goes when another one begins.
-const KEPT_MAX: usize = 100;
 /// The most lines in a job.
 const LINES_MAX: u64 = 1_000_000;
-/// How much can wait in all jobs together, in bytes.
-const WAITING_MAX: usize = 512 << 20;
 /// For how many lines of a job it is known why they failed. Others are only counted.
 const FAILURES_MAX: u64 = 10_000;
+/// From format 3 on, the most bytes of failures, and of expected errors, that one job keeps.
+const FAILURE_BYTES_MAX: usize = 2 << 20;
 
 /// Lines that are carried out in one entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +59,13 @@ pub struct Addition {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExpectedErrors {
+    pub job: u64,
+    /// By line number.
+    pub errors: Vec<(u64, ExpectedError)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// The answer is the number of the job ([`Reply::Number`]).
     #[serde(serialize_with = "Since::<2>::variant")]
@@ -78,6 +84,9 @@ pub enum Command {
     /// Forgets a job that is over, with its results.
     #[serde(serialize_with = "Since::<2>::variant")]
     Forget(u64),
+    /// Stores the errors to report for lines that are expected to be refused.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Expect(ExpectedErrors),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -85,8 +94,9 @@ pub struct Jobs {
     by_number: OrdMap<u64, Arc<Job>>,
     /// By the number of the job, and of the lines before.
     waiting: OrdMap<(u64, u64), Piece>,
-    /// By the number of the job and of the line.
-    failures: OrdMap<(u64, u64), Arc<Failure>>,
+    failures: ByLine<Failure>,
+    /// Only for jobs that are not over.
+    expected: ByLine<ExpectedError>,
     /// How many bytes are waiting.
     size: usize,
 }
@@ -96,6 +106,8 @@ enum Record {
     Job(u64, Arc<Job>),
     Piece((u64, u64), Piece),
     Failure((u64, u64), Arc<Failure>),
+    /// Only [`Command::Expect`] creates these, so they do not occur before format 3.
+    Expected((u64, u64), Arc<ExpectedError>),
 }
 
 impl Jobs {
@@ -110,21 +122,44 @@ impl Jobs {
 
     /// Why lines of a job failed, by their numbers.
     pub fn failures(&self, job: u64) -> impl Iterator<Item = (u64, &Arc<Failure>)> {
-        let all = self.failures.range((job, 0)..=(job, u64::MAX));
-        all.map(|((_, line), failure)| (*line, failure))
+        self.failures.of(job)
+    }
+
+    /// The pieces of a job that have not been executed, in order.
+    pub fn waiting(&self, job: u64) -> impl Iterator<Item = &Piece> {
+        let all = self.waiting.range((job, 0)..=(job, u64::MAX));
+        all.map(|(_, piece)| piece)
+    }
+
+    /// Whether a job has room for more expected errors.
+    pub fn takes_expected(&self, job: u64) -> bool {
+        self.expected.bytes(job) < FAILURE_BYTES_MAX
+    }
+
+    fn expect_errors(&mut self, new: ExpectedErrors) -> Result<Output, Refusal> {
+        if self.of(new.job)?.phase != Phase::Arrives {
+            return Err(Refusal::PreconditionFailed);
+        }
+        for (line, error) in new.errors {
+            if self.takes_expected(new.job) {
+                self.expected.insert((new.job, line), Arc::new(error));
+            }
+        }
+        Ok(Output::default())
+    }
+
+    /// Replaces an expected refusal with the error of the line's endpoint.
+    fn worded(&self, job: u64, line: u64, failure: Failure) -> Failure {
+        match (&failure, self.expected.get(job, line)) {
+            (Failure::Refused(refusal), Some(expected)) if *refusal == expected.refusal => {
+                Failure::Wrong(expected.error.clone())
+            }
+            _ => failure,
+        }
     }
 
     fn begin(&mut self, cx: &Context, new: Beginning) -> Result<Output, Refusal> {
-        let under_way = self.iter().filter(|(_, job)| !job.is_over()).count();
-        if under_way >= AT_ONCE {
-            return Err(Refusal::TooMany("jobs under way".into()));
-        }
-        if self.by_number.len() >= KEPT_MAX {
-            let oldest = self.iter().find(|(_, job)| job.is_over());
-            if let Some(oldest) = oldest.map(|(number, _)| number) {
-                self.forget(oldest);
-            }
-        }
+        self.admit(cx.format, &new.authority)?;
         self.by_number
             .insert(cx.index, Arc::new(Job::new(new, cx.at)));
         Ok(Output {
@@ -142,7 +177,7 @@ impl Jobs {
     fn add(&mut self, cx: &Context, new: Addition) -> Result<Output, Refusal> {
         let size: usize = new.pieces.iter().map(|piece| piece.lines.len()).sum();
         let count: u64 = new.pieces.iter().map(|piece| piece.count).sum();
-        if self.size + size > WAITING_MAX {
+        if self.size + size > self.waiting_max(cx.format, new.job) {
             return Err(Refusal::TooMany("requests waiting in jobs".into()));
         }
         let job = self.of(new.job)?;
@@ -218,9 +253,16 @@ impl Jobs {
         }
         let left = usize::try_from(FAILURES_MAX.saturating_sub(known)).unwrap_or(0);
         for (line, failure) in failures.into_iter().take(left) {
-            self.failures.insert((number, line), Arc::new(failure));
+            let max_bytes = if cx.format >= 3 {
+                FAILURE_BYTES_MAX
+            } else {
+                usize::MAX
+            };
+            let failure = self.worded(number, line, failure);
+            self.failures
+                .insert_within((number, line), failure, max_bytes);
         }
-        if is_stopped {
+        if is_stopped || is_last {
             self.drop_lines(number);
         }
     }
@@ -235,6 +277,7 @@ impl Jobs {
     }
 
     fn drop_lines(&mut self, job: u64) {
+        self.expected.remove_job(job);
         while let Some((place, piece)) = self.next(job) {
             self.waiting.remove(&place);
             self.size = self.size.saturating_sub(piece.lines.len());
@@ -242,10 +285,7 @@ impl Jobs {
     }
 
     fn forget(&mut self, number: u64) {
-        let lines: Vec<u64> = self.failures(number).map(|(line, _)| line).collect();
-        for line in lines {
-            self.failures.remove(&(number, line));
-        }
+        self.failures.remove_job(number);
         self.drop_lines(number);
         self.by_number.remove(&number);
     }
@@ -258,6 +298,7 @@ impl Collection for Jobs {
         match command {
             Command::Begin(new) => self.begin(cx, new),
             Command::Add(new) => self.add(cx, new),
+            Command::Expect(new) => self.expect_errors(new),
             Command::Start(job) => self.start(cx, job),
             Command::GoOn(job) => self.go_on(job),
             Command::Stop(job) => self.stop(cx, job),
@@ -281,15 +322,18 @@ impl Collection for Jobs {
         let pieces = self.waiting.iter();
         let pieces = pieces.map(|(place, piece)| Record::Piece(*place, piece.clone()));
         let failures = self.failures.iter();
-        let failures = failures.map(|(place, why)| Record::Failure(*place, Arc::clone(why)));
-        let records = jobs.chain(pieces).chain(failures);
+        let failures = failures.map(|(place, why)| Record::Failure(place, Arc::clone(why)));
+        let expected = self.expected.iter();
+        let expected = expected.map(|(key, error)| Record::Expected(key, Arc::clone(error)));
+        let records = jobs.chain(pieces).chain(failures).chain(expected);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
             Record::Job(number, job) => drop(self.by_number.insert(number, job)),
-            Record::Failure(place, why) => drop(self.failures.insert(place, why)),
+            Record::Failure(place, why) => self.failures.insert(place, why),
+            Record::Expected(key, error) => self.expected.insert(key, error),
             Record::Piece(place, piece) => {
                 self.size += piece.lines.len();
                 self.waiting.insert(place, piece);

@@ -1,0 +1,268 @@
+//! The request pipeline, from an authenticated caller to the answer of a handler.
+//!
+//! HTTP requests and the lines of a job both pass through [`dispatch`]: routing, scopes, rate limit,
+//! body limits, idempotency, dry run, preconditions and error mapping.
+
+use std::cell::Cell;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use actix_web::http::{Method, StatusCode};
+use actix_web::web::Payload;
+use bytes::Bytes;
+
+use super::conditions::{Conditions, Tagged};
+use super::item::Resource;
+use super::{dry_run, pages, permission};
+use crate::actions::{Caller, Key, Service, ServiceError};
+use crate::base::jid::Domain;
+use crate::base::userref::{PathUser, path_user};
+use crate::rest::entities::Format;
+use crate::rest::request::error::{ApiError, Result};
+use crate::rest::request::path::{Query, segments};
+use crate::rest::request::{Answer, Call, Deadline, Headers, Live};
+use crate::rest::routes::{Access, Base, Endpoint, Gives, Route, Takes, find, is_below_public};
+use crate::state::{Refusal, RequestId};
+use crate::telemetry::metrics::Bound;
+
+/// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
+pub(super) trait Request {
+    const IS_RATE_LIMITED_ON_ARRIVAL: bool;
+
+    fn method(&self) -> &Method;
+
+    fn path(&self) -> &str;
+
+    fn query(&self) -> &str;
+
+    /// The formats of the body and of the answer.
+    fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)>;
+
+    async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes>;
+
+    /// The body, for a handler that streams it.
+    fn upload(&mut self) -> Option<Payload>;
+
+    fn conditions(&self) -> Result<Option<Conditions>>;
+
+    fn idempotency_key(&self, _caller: &str, _body: &[u8]) -> Result<Option<Key>> {
+        Ok(None)
+    }
+
+    fn is_table(&self) -> bool {
+        false
+    }
+
+    fn wants_local_reads(&self) -> bool {
+        false
+    }
+
+    fn live(&self) -> Option<Live> {
+        None
+    }
+}
+
+/// A successful answer, with what its headers are made of.
+pub(super) struct Handled {
+    pub answer: Tagged,
+    pub headers: Headers,
+    pub is_local_read: bool,
+    /// The log index of the state that the answer shows, if the client is told.
+    pub position: Option<u64>,
+}
+
+/// Where the path of a request leads.
+pub(super) struct Target {
+    pub(super) base: Base,
+    segments: Vec<String>,
+    pub(super) route: Option<(&'static Route, Vec<String>)>,
+}
+
+impl Target {
+    /// `None` outside the API. A path that cannot be decoded is 400.
+    pub(super) fn of(path: &str) -> Option<Result<Self>> {
+        let (base, below) = Base::ALL.into_iter().find_map(|base| {
+            let below = path.strip_prefix(base.path())?;
+            let fits = below.is_empty() || below.starts_with('/');
+            fits.then_some((base, below))
+        })?;
+        let target = |segments: Vec<String>| Self {
+            base,
+            route: find(base, &segments),
+            segments,
+        };
+        let bad = |_| ApiError::plain(StatusCode::BAD_REQUEST, path);
+        Some(segments(below).map(target).map_err(bad))
+    }
+
+    /// Who may call. An unknown path needs credentials, unless it is below one that is open.
+    pub(super) fn access(&self) -> Access {
+        match &self.route {
+            // Decided on the route, never on the text of the path.
+            Some((route, _)) => route.access(),
+            None if is_below_public(self.base, &self.segments) => Access::Public,
+            None => Access::Admin,
+        }
+    }
+}
+
+/// Checks a request and calls its handler. Without a `deadline`, one starts when the body is read.
+pub(super) async fn dispatch<R: Request>(
+    service: &Arc<Service>,
+    target: Target,
+    caller: Caller,
+    mut request: R,
+    deadline: Option<Deadline>,
+) -> Result<Handled> {
+    let path = &request.path().to_owned();
+    let not_found = || ApiError::plain(StatusCode::NOT_FOUND, path);
+    let (route, params) = target.route.ok_or_else(not_found)?;
+    let endpoint = route.endpoint(request.method()).ok_or_else(|| ApiError {
+        allow: Some(route.allow()),
+        ..ApiError::plain(StatusCode::METHOD_NOT_ALLOWED, path)
+    })?;
+    permission::check_scope(&caller, endpoint.scope(), path)?;
+    if R::IS_RATE_LIMITED_ON_ARRIVAL {
+        permission::check_rate(service, &caller, route, &params, path).await?;
+    }
+    let (content, accept) = request.formats(endpoint)?;
+    let limits = &service.config().limits;
+    let (body, upload) = match endpoint.takes {
+        Takes::Nothing => (Bytes::new(), None),
+        Takes::Upload => (Bytes::new(), request.upload()),
+        Takes::Bulk(_) | Takes::Lines | Takes::Table => {
+            (request.body(endpoint, limits.bulk_body_bytes).await?, None)
+        }
+        Takes::Entity(_) | Takes::Vcard | Takes::Json => {
+            (request.body(endpoint, limits.body_bytes).await?, None)
+        }
+    };
+    let key = request.idempotency_key(&caller.name, &body)?;
+    let query = Query::parse(request.query());
+    let caller = dry_run::heed(service, endpoint, &query, Caller { key, ..caller }).await?;
+    let headers = Headers::default();
+    if let Some(answer) = answered_before(service, endpoint, &caller).await? {
+        return Ok(Handled {
+            answer: (answer, None),
+            headers,
+            is_local_read: false,
+            position: None,
+        });
+    }
+    let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
+    let has_pages = pages::are_asked(endpoint, &query);
+    let deadline = deadline.unwrap_or_else(|| Deadline::new(limits.request_timeout()));
+    let shown = Rc::new(Cell::new(None));
+    let call = Call {
+        deadline: deadline.clone(),
+        headers: headers.clone(),
+        upload,
+        is_table: request.is_table(),
+        read: None,
+        start: None,
+        shown: Rc::clone(&shown),
+        live: request.live(),
+        user: user(route, &params, service.domain()),
+        service: Arc::clone(service),
+        caller,
+        path: path.clone(),
+        params,
+        query,
+        body,
+        content,
+        accept,
+        local_reads,
+    };
+    let conditions = match request.conditions()? {
+        None if route.path.starts_with("/keys") => Some(Conditions::default()),
+        conditions => conditions,
+    };
+    let is_new = target.base == Base::Hearth || conditions.is_some() || has_pages;
+    let handled = handle(endpoint, route, call, conditions);
+    let answer = deadline.limit(handled).await.ok_or_else(|| {
+        Bound::RequestTime.hit();
+        ApiError::plain(StatusCode::SERVICE_UNAVAILABLE, path).retry_after(1)
+    })?;
+    Ok(Handled {
+        answer: answer.map_err(|error| error.about(path))?,
+        headers,
+        is_local_read: local_reads,
+        position: shown.get().filter(|_| is_new && endpoint.is_read()),
+    })
+}
+
+pub(super) fn too_large(max_bytes: usize, path: &str) -> ApiError {
+    ApiError::new(
+        StatusCode::PAYLOAD_TOO_LARGE,
+        "IllegalArgumentException",
+        format!("The body is larger than {max_bytes} bytes"),
+        path,
+    )
+}
+
+/// The answer to a retry of a write that was done under its key. Its handler would look at the
+/// state, which others may have changed since.
+async fn answered_before(
+    service: &Service,
+    endpoint: &Endpoint,
+    caller: &Caller,
+) -> Result<Option<Answer>> {
+    // Only the answer to these is known without a handler.
+    let Some(key) = caller
+        .key
+        .filter(|_| matches!(endpoint.gives, Gives::Nothing))
+    else {
+        return Ok(None);
+    };
+    let state = service.read().await?;
+    match state
+        .requests
+        .recall(RequestId(key.id), Some(key.fingerprint))
+    {
+        Some(Ok(_)) => Ok(StatusCode::from_u16(endpoint.success)
+            .ok()
+            .map(Answer::Empty)),
+        Some(Err(refusal @ Refusal::RequestMismatch)) => Err(ServiceError::from(refusal).into()),
+        Some(Err(_)) | None => Ok(None),
+    }
+}
+
+/// Calls the handler, and decides the conditions of the request.
+async fn handle(
+    endpoint: &Endpoint,
+    route: &Route,
+    mut call: Call,
+    conditions: Option<Conditions>,
+) -> Result<Tagged> {
+    let Some(conditions) = conditions else {
+        let answer = match endpoint.is_read() {
+            true => pages::read(endpoint, call).await,
+            false => (endpoint.handler)(call).await,
+        };
+        return Ok((answer?, None));
+    };
+    let resource = Resource::of(route, &call);
+    if endpoint.method == Method::GET {
+        let version = conditions.version(&mut call, resource).await?;
+        return conditions
+            .tag(version, pages::read(endpoint, call).await?)
+            .await;
+    }
+    conditions.guard(&mut call, resource)?;
+    let (service, condition) = (Arc::clone(&call.service), call.caller.condition.clone());
+    let answer = (endpoint.handler)(call).await?;
+    if let Some(condition) = condition
+        && !condition.is_met(&*service.read().await?)
+    {
+        return Err(ServiceError::from(Refusal::PreconditionFailed).into());
+    }
+    Ok((answer, None))
+}
+
+/// The user that the path names.
+fn user(route: &Route, params: &[String], domain: &Domain) -> PathUser {
+    match params.first() {
+        Some(name) if route.path.contains("{username}") => path_user(name, domain),
+        _ => PathUser::Invalid,
+    }
+}

@@ -1,0 +1,140 @@
+//! A line of a job, as a request to the [pipeline](super::dispatch).
+
+use actix_web::http::{Method, StatusCode};
+use actix_web::web::Payload;
+use bytes::Bytes;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::conditions::Conditions;
+use super::dispatch::{Request, Target, dispatch, too_large};
+use super::dry_run;
+use crate::actions::Caller;
+use crate::rest::entities::Format;
+use crate::rest::request::Call;
+use crate::rest::request::error::{ApiError, Result};
+use crate::rest::request::path::Query;
+use crate::rest::routes::{Base, Endpoint, Gives, Takes};
+
+/// The JSON form of a line.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct Fields {
+    method: String,
+    /// Absolute, or relative to the base of Openfire's API.
+    path: String,
+    if_match: Option<String>,
+    if_none_match: Option<String>,
+    #[serde(default)]
+    body: Value,
+}
+
+pub struct JobLine {
+    method: Method,
+    path: String,
+    query: String,
+    if_match: Option<String>,
+    if_none_match: Option<String>,
+    body: Value,
+}
+
+impl JobLine {
+    /// `resource` is what a syntax error is about.
+    ///
+    /// # Errors
+    /// 400 if the line is not a request, 405 if its method is not a write.
+    pub fn parse(line: &[u8], resource: &str) -> Result<Self> {
+        let fields: Fields = serde_json::from_slice(line).map_err(|error| {
+            ApiError::illegal(format!("Could not parse the line: {error}"), resource)
+        })?;
+        let (path, query) = fields
+            .path
+            .split_once('?')
+            .unwrap_or((fields.path.as_str(), ""));
+        let path = match path.starts_with("/hearth/") || path.starts_with("/plugins/") {
+            true => path.to_owned(),
+            false => format!("{}/{}", Base::Openfire.path(), path.trim_start_matches('/')),
+        };
+        let method = Method::from_bytes(fields.method.to_ascii_uppercase().as_bytes()).ok();
+        let method = method.filter(|method| !method.is_safe());
+        let method =
+            method.ok_or_else(|| ApiError::plain(StatusCode::METHOD_NOT_ALLOWED, &path))?;
+        Ok(Self {
+            method,
+            query: query.to_owned(),
+            path,
+            if_match: fields.if_match,
+            if_none_match: fields.if_none_match,
+            body: fields.body,
+        })
+    }
+
+    pub fn is_dry_run(&self) -> bool {
+        dry_run::is_asked(&Query::parse(&self.query)) == Ok(true)
+    }
+
+    /// Passes the line through the pipeline, within the deadline of the job's own request.
+    ///
+    /// # Errors
+    /// Those of the same request over HTTP, and 400 if the endpoint cannot be used in a job.
+    pub async fn send(&self, outer: &Call, caller: Caller) -> Result<()> {
+        let not_found = || ApiError::plain(StatusCode::NOT_FOUND, &self.path);
+        let target = Target::of(&self.path).ok_or_else(not_found)??;
+        let deadline = Some(outer.deadline.clone());
+        let handled = dispatch(&outer.service, target, caller, self, deadline).await;
+        handled.map(drop)
+    }
+}
+
+impl Request for &JobLine {
+    /// The leader charges a line when it executes it, so that the line can wait.
+    const IS_RATE_LIMITED_ON_ARRIVAL: bool = false;
+
+    fn method(&self) -> &Method {
+        &self.method
+    }
+
+    fn path(&self) -> &str {
+        &self.path
+    }
+
+    fn query(&self) -> &str {
+        &self.query
+    }
+
+    fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
+        if !endpoint.can_be_tried || !matches!(endpoint.gives, Gives::Nothing) {
+            let message = "Only writes that answer with a status alone can be in a job";
+            return Err(ApiError::illegal(message, &self.path));
+        }
+        let content = match (endpoint.takes, &self.body) {
+            (Takes::Nothing, _) | (_, Value::Null) => None,
+            (Takes::Vcard, Value::String(_)) => Some(Format::Xml),
+            (Takes::Vcard, _) => {
+                return Err(ApiError::illegal("A vCard is a text in XML", &self.path));
+            }
+            _ => Some(Format::Json),
+        };
+        Ok((content, Format::Json))
+    }
+
+    async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes> {
+        let body = match (endpoint.takes, &self.body) {
+            (_, Value::Null) => String::new(),
+            (Takes::Vcard, Value::String(xml)) => xml.clone(),
+            (_, json) => json.to_string(),
+        };
+        match body.len() > max_bytes {
+            true => Err(too_large(max_bytes, &self.path)),
+            false => Ok(body.into()),
+        }
+    }
+
+    fn upload(&mut self) -> Option<Payload> {
+        None
+    }
+
+    fn conditions(&self) -> Result<Option<Conditions>> {
+        Conditions::parse(self.if_match.as_deref(), self.if_none_match.as_deref())
+    }
+}

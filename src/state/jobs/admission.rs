@@ -1,0 +1,79 @@
+//! Decides whether a new job may begin, and which finished jobs make room for it.
+//!
+//! From format 3 on, API keys and assistants cannot use up the capacity of administrators, and a
+//! caller who submits many jobs displaces its own results first.
+
+use std::collections::BTreeMap;
+
+use super::{Job, Jobs};
+use crate::state::{Authority, Refusal};
+
+/// Active jobs of one API key or assistant, and of all administrators together. Before format 3, of
+/// all callers together.
+const ACTIVE_MAX: usize = 4;
+/// Active jobs of all API keys and assistants together.
+const DELEGATED_ACTIVE_MAX: usize = 16;
+/// Jobs that are kept, active or finished.
+const KEPT_MAX: usize = 100;
+/// The size of all kept failures above which finished jobs are evicted.
+const KEPT_FAILURE_BYTES_MAX: usize = 16 << 20;
+/// Bytes of waiting lines in all jobs together.
+const WAITING_MAX: usize = 512 << 20;
+/// The part of [`WAITING_MAX`] that only administrators can use.
+const WAITING_RESERVED: usize = 192 << 20;
+
+impl Jobs {
+    /// Makes room for a new job of this caller.
+    pub(super) fn admit(&mut self, format: u8, authority: &Authority) -> Result<(), Refusal> {
+        let active = |counts: &dyn Fn(&Job) -> bool| {
+            let active = self.iter().filter(|(_, job)| !job.is_over());
+            active.filter(|(_, job)| counts(job)).count()
+        };
+        let is_full = active(&|job| format < 3 || job.authority == *authority) >= ACTIVE_MAX
+            || *authority != Authority::Full
+                && active(&|job| job.authority != Authority::Full) >= DELEGATED_ACTIVE_MAX;
+        if is_full {
+            return Err(Refusal::TooMany("jobs under way".into()));
+        }
+        if self.by_number.len() >= KEPT_MAX {
+            let evicted = match format {
+                ..3 => self.finished().next().map(|(number, _)| number),
+                _ => self.eviction_candidate(|_| 1),
+            };
+            evicted.into_iter().for_each(|number| self.forget(number));
+        }
+        while format >= 3
+            && self.failures.total_bytes() > KEPT_FAILURE_BYTES_MAX
+            && let Some(number) = self.eviction_candidate(|number| self.failures.bytes(number))
+        {
+            self.forget(number);
+        }
+        Ok(())
+    }
+
+    /// How many bytes of lines may be waiting after a write to this job.
+    pub(super) fn waiting_max(&self, format: u8, job: u64) -> usize {
+        let is_delegated = self
+            .get(job)
+            .is_some_and(|job| job.authority != Authority::Full);
+        match format >= 3 && is_delegated {
+            true => WAITING_MAX - WAITING_RESERVED,
+            false => WAITING_MAX,
+        }
+    }
+
+    fn finished(&self) -> impl Iterator<Item = (u64, &Job)> {
+        let all = self.iter().map(|(number, job)| (number, &**job));
+        all.filter(|(_, job)| job.is_over())
+    }
+
+    /// The oldest finished job of the caller whose finished jobs weigh most.
+    fn eviction_candidate(&self, weight: impl Fn(u64) -> usize) -> Option<u64> {
+        let mut callers: BTreeMap<&str, (usize, u64)> = BTreeMap::new();
+        for (number, job) in self.finished().filter(|(number, _)| weight(*number) > 0) {
+            callers.entry(&job.by).or_insert((0, number)).0 += weight(number);
+        }
+        let heaviest = callers.into_values().max_by_key(|(weight, _)| *weight);
+        heaviest.map(|(_, oldest)| oldest)
+    }
+}
