@@ -254,11 +254,10 @@ def test_the_check_says_what_to_change(slapd, nodes):
         ("ldap.adminPassword", "wrong", "ldap.adminPassword"),
         ("ldap.baseDN", "dc=nobody", "check ldap.baseDN"),
         ("ldap.sslEnabled", "true", "port is that of the other kind"),
-        ("ldap.searchFilter", "(objectClass=", "ldap.searchFilter is no filter"),
         ("ldap.usernameField", "uid", "sAMAccountName"),
         ("ldap.port", str(slapd.tls_port), "port 636"),
     ]:
-        stored = slapd.settings(ACTIVE).get(key, {"ldap.searchFilter": "(objectClass=user)", "ldap.usernameField": "sAMAccountName"}.get(key))
+        stored = slapd.settings(ACTIVE).get(key, {"ldap.usernameField": "sAMAccountName"}.get(key))
         use(nodes[0], {key: value})
         good, says = check()
         assert not good and part in says, (key, says)

@@ -3,6 +3,8 @@
 //! Secrets that were not given are generated, shown once, and kept in a file that only the owner of
 //! the process can read. That file is written first, so a crash loses nothing.
 
+pub mod domain;
+
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -51,13 +53,7 @@ struct Made {
 /// # Errors
 /// The secrets cannot be generated or kept, or the log cannot be written.
 pub async fn fill(parts: &Dependencies, given: Given) -> Result<(), StartError> {
-    if parts
-        .reads
-        .local()
-        .properties
-        .value(super::DOMAIN)
-        .is_some()
-    {
+    if domain::is_initialized(&parts.reads.local()) {
         return keep_key(parts).await;
     }
     let made =

@@ -23,8 +23,6 @@ const ROUND: Duration = Duration::from_secs(10);
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
 /// Sessions in one entry of the log.
 const TOGETHER: usize = 1000;
-/// Property: after how many milliseconds of silence a client is dropped; -1 is never.
-const IDLE: &str = "xmpp.client.idle";
 
 /// Starts the workers of the XMPP server on its runtime.
 pub fn start(server: &Arc<Server>, runtime: &Handle) {
@@ -72,7 +70,7 @@ pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceErr
 /// Asks clients that have been silent for half the time whether they are there, and drops those
 /// that do not answer.
 fn drop_silent(service: &Service, clients: &[Arc<Client>]) {
-    let limit = properties::number(&service.local(), IDLE).unwrap_or(-1);
+    let limit = properties::CLIENT_IDLE.get(&service.local());
     if limit <= 0 {
         return;
     }

@@ -12,7 +12,7 @@ use super::guard::is_odd;
 use super::settings::Settings;
 use super::{Trouble, dn, person};
 use crate::actions::credentials::is_admin;
-use crate::actions::properties::number;
+use crate::actions::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
@@ -296,14 +296,12 @@ impl Run<'_> {
 
     /// Who left before this time is deleted, if that is wanted.
     pub(super) fn removal(&self, state: &State) -> Option<Timestamp> {
-        let days = number(state, "ldap.removal.days").unwrap_or(30);
-        let days = u32::try_from(days).ok().filter(|days| *days > 0)?;
+        let days = Some(LDAP_REMOVAL_DAYS.get(state)).filter(|days| *days > 0)?;
         Some(Timestamp::now().earlier(DAY * days))
     }
 
     /// How many may leave at once without a question.
     pub(super) fn percent(&self) -> usize {
-        let percent = number(&self.state, "ldap.leavers.percent").unwrap_or(10);
-        usize::try_from(percent.clamp(0, 100)).unwrap_or(10)
+        LDAP_LEAVERS_PERCENT.get(&self.state).into()
     }
 }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use sha2::{Digest, Sha256};
 
 use crate::actions::Service;
-use crate::actions::properties::number;
+use crate::actions::properties::LDAP_SYNC_MINUTES;
 use crate::base::worker::{Next, RunResult, Task, Worker};
 use crate::state::State;
 use crate::telemetry::health::{Check, Severity};
@@ -88,8 +88,7 @@ impl Task for LdapSync {
 }
 
 fn sync_interval(state: &State) -> Duration {
-    let minutes = number(state, "ldap.renewal.minutes").unwrap_or(5);
-    Duration::from_secs(60 * minutes.clamp(1, 1440).unsigned_abs())
+    Duration::from_secs(60 * LDAP_SYNC_MINUTES.get(state))
 }
 
 /// Changes with every property about the directory.
