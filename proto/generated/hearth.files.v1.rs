@@ -40,6 +40,21 @@ pub struct Piece {
     #[prost(bytes = "bytes", tag = "1")]
     pub bytes: ::prost::bytes::Bytes,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct InventoryRequest {
+    /// SHA-256 hashes of 32 bytes each, concatenated.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub hashes: ::prost::bytes::Bytes,
+    /// Whether to list the directory first, so that files deleted behind the node's back are noticed.
+    #[prost(bool, tag = "2")]
+    pub rescan: bool,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct InventoryResponse {
+    /// One value for each requested hash, in the same order.
+    #[prost(bool, repeated, tag = "1")]
+    pub stored: ::prost::alloc::vec::Vec<bool>,
+}
 /// Generated client implementations.
 pub mod files_client {
     #![allow(
@@ -177,7 +192,7 @@ pub mod files_client {
                 .insert(GrpcMethod::new("hearth.files.v1.Files", "Take"));
             self.inner.unary(req, path, codec).await
         }
-        /// A part of a file, in pieces. NOT_FOUND if this node does not have it.
+        /// Streams a byte range of a file. NOT_FOUND if this node has no intact copy.
         pub async fn read(
             &mut self,
             request: impl tonic::IntoRequest<super::ReadRequest>,
@@ -201,6 +216,31 @@ pub mod files_client {
             req.extensions_mut()
                 .insert(GrpcMethod::new("hearth.files.v1.Files", "Read"));
             self.inner.server_streaming(req, path, codec).await
+        }
+        /// Reports which of the given files this node stores. UNIMPLEMENTED in releases before store format 3.
+        pub async fn inventory(
+            &mut self,
+            request: impl tonic::IntoRequest<super::InventoryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::InventoryResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/hearth.files.v1.Files/Inventory",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("hearth.files.v1.Files", "Inventory"));
+            self.inner.unary(req, path, codec).await
         }
     }
 }
@@ -235,11 +275,19 @@ pub mod files_server {
             >
             + std::marker::Send
             + 'static;
-        /// A part of a file, in pieces. NOT_FOUND if this node does not have it.
+        /// Streams a byte range of a file. NOT_FOUND if this node has no intact copy.
         async fn read(
             &self,
             request: tonic::Request<super::ReadRequest>,
         ) -> std::result::Result<tonic::Response<Self::ReadStream>, tonic::Status>;
+        /// Reports which of the given files this node stores. UNIMPLEMENTED in releases before store format 3.
+        async fn inventory(
+            &self,
+            request: tonic::Request<super::InventoryRequest>,
+        ) -> std::result::Result<
+            tonic::Response<super::InventoryResponse>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct FilesServer<T> {
@@ -445,6 +493,49 @@ pub mod files_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.server_streaming(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/hearth.files.v1.Files/Inventory" => {
+                    #[allow(non_camel_case_types)]
+                    struct InventorySvc<T: Files>(pub Arc<T>);
+                    impl<T: Files> tonic::server::UnaryService<super::InventoryRequest>
+                    for InventorySvc<T> {
+                        type Response = super::InventoryResponse;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::InventoryRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Files>::inventory(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = InventorySvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

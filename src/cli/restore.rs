@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::actions::backup::{RestoreError, restore};
 
-use super::backup::Source;
+use super::backup::{Source, incomplete};
 use super::{Failure, say};
 
 /// Makes the data directory of a new cluster of one node from a backup.
@@ -32,7 +32,11 @@ impl Restore {
             RestoreError::Backup(error) => self.source.named(&error),
             error => error.into(),
         })?;
+        let missing = records.missing_files();
         drop(records); // clears the line with the progress
+        if missing > 0 {
+            eprintln!("hearth: warning: {}", incomplete(missing));
+        }
         say(&format!(
             "{} has everything up to {time}, as the whole of the new cluster {cluster}: start its node; once it serves, others join it with empty data directories\n",
             self.data_dir.display()

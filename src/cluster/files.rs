@@ -3,27 +3,38 @@
 //! A node that has taken a file tells the voters, and they fetch it. The same call serves those that
 //! were away, and passes a file through to a client.
 
+mod catch_up;
+mod guard;
+mod inventory;
+
 use std::io;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream, FuturesUnordered};
-use tokio::time::{sleep, timeout};
+use ring::digest::{self, SHA256};
+use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status};
 
-use super::Cluster;
 use super::raft_group::{RaftClient, RaftMember};
+use super::rpc::client::PeerClient;
 use super::server::for_member;
-use crate::raft::{FileStore, NodeId};
-use crate::state::files::FileHash;
+use super::{Cluster, OpenraftGroup};
+use crate::raft::{Address, FileStore, NodeId};
+use crate::state::files::{File, FileHash};
 use crate::wire::files::files_client::FilesClient;
 use crate::wire::files::files_server::{Files, FilesServer};
 use crate::wire::files::{
-    KeepRequest, KeepResponse, Piece, ReadRequest, TakeRequest, TakeResponse,
+    InventoryRequest, InventoryResponse, KeepRequest, KeepResponse, Piece, ReadRequest,
+    TakeRequest, TakeResponse,
 };
+
+pub use catch_up::FetchError;
+pub use guard::{Change, FileGuard};
+pub use inventory::Inventory;
 
 /// How long another node may take to begin with its answer.
 const ANSWERING: Duration = Duration::from_secs(5);
@@ -32,9 +43,9 @@ const SILENCE: Duration = Duration::from_secs(10);
 /// What a node may take to fetch a file: this, and a second for so many bytes.
 pub const KEEPING: Duration = Duration::from_secs(20);
 const BYTES_PER_S: u64 = 1024 * 1024;
-/// The pause after each piece, as a multiple of the time that it took, while a node catches up.
-const PAUSE_FACTOR: u32 = 4;
-const MAX_PAUSE: Duration = Duration::from_millis(500);
+const SPREAD_ATTEMPTS: usize = 3;
+/// The slowest rate at which a peer is expected to verify a file before it answers.
+const VERIFIED_BYTES_PER_S: u64 = 10 * 1024 * 1024;
 
 /// The bytes of a file.
 pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
@@ -45,14 +56,29 @@ impl Cluster {
         self.group.node().files()
     }
 
-    /// Waits until a majority of the voters has a file on disk. This node has it. False if too few can
-    /// take it.
+    /// Waits until a majority of the voters has stored a file that this node has. False if too few
+    /// can. A transfer that overlaps a membership change is repeated for the new voters.
     pub(super) async fn spread_file(&self, hash: FileHash, size: u64) -> bool {
-        let mut voters = self.group.members();
-        voters.retain(|member| member.voter);
+        for _ in 0..SPREAD_ATTEMPTS {
+            let voters = self.voter_ids();
+            let has_majority = self.spread_to(&voters, hash, size).await;
+            if self.voter_ids() == voters {
+                return has_majority;
+            }
+        }
+        false
+    }
+
+    fn voter_ids(&self) -> Vec<NodeId> {
+        let members = self.group.members().into_iter();
+        let voters = members.filter(|member| member.voter);
+        voters.map(|voter| voter.id).collect()
+    }
+
+    async fn spread_to(&self, voters: &[NodeId], hash: FileHash, size: u64) -> bool {
         let majority = voters.len() / 2 + 1;
-        let others = voters.iter().filter(|voter| voter.id != self.group.me());
-        let others: Vec<NodeId> = others.map(|voter| voter.id).collect();
+        let mut others = voters.to_vec();
+        others.retain(|voter| *voter != self.group.me());
         let mut kept = voters.len() - others.len();
         let mut asked = FuturesUnordered::new();
         // Those that are still at it when there is a majority go on.
@@ -83,24 +109,33 @@ impl Cluster {
     }
 
     pub(super) fn files_at(&self, node: NodeId) -> Result<FilesClient<Channel>, Status> {
-        let unknown = || Status::unavailable("the node cannot be reached");
-        let calls = self.group.calls().map_err(|_| unknown())?;
-        let address = self.group.address_of(node).ok_or_else(unknown)?;
+        let (calls, address) = route(&self.group, node)?;
         Ok(FilesClient::new(calls.channel_for_files(node, &address)))
     }
 
-    /// A part of a file that this node does not have, from any other node.
-    pub async fn read_file_elsewhere(
-        &self,
-        hash: FileHash,
-        from: u64,
-        length: u64,
-    ) -> Option<Pieces> {
+    /// Asks all members which of these files they store.
+    pub async fn file_inventory(&self, files: &crate::state::files::Files) -> Inventory {
+        Inventory::collect(&self.group, files).await
+    }
+
+    /// Streams a byte range of a file, from a peer if this node has no intact copy. `None` if no
+    /// reachable node has one.
+    pub async fn read_file(&self, file: &File, from: u64, length: u64) -> Option<Pieces> {
+        let is_whole = length == file.size;
+        // A whole download is worth hashing the file again; a range relies on a recent result.
+        if (!is_whole || self.files().verify(file.hash).await.is_ok())
+            && let Ok(pieces) = self.files().read(&file.hash, from, length).await
+        {
+            return Some(pieces.boxed());
+        }
         let members = self.group.members().into_iter();
         for member in members.filter(|member| member.id != self.group.me()) {
-            let pieces = self.read_file_at(member.id, hash, from, length, SILENCE);
-            if let Ok(pieces) = pieces.await {
-                return Some(pieces);
+            let pieces = self.read_file_at(member.id, file.hash, from, length, SILENCE);
+            match pieces.await {
+                // Releases before store format 3 do not verify what they send.
+                Ok(pieces) if is_whole => return Some(verified(pieces, file.hash, file.size)),
+                Ok(pieces) => return Some(pieces),
+                Err(_) => {}
             }
         }
         None
@@ -115,47 +150,69 @@ impl Cluster {
         length: u64,
         silence: Duration,
     ) -> Result<Pieces, Status> {
-        let request = ReadRequest {
-            name: hash.to_string(),
-            from,
-            length,
-        };
-        let mut client = self.files_at(node)?;
-        let late = |_| Status::deadline_exceeded("no answer in time");
-        let begun = timeout(ANSWERING, client.read(request)).await;
-        let pieces = begun.map_err(late)??.into_inner();
-        let next = move |mut pieces: tonic::Streaming<Piece>| async move {
-            let piece = timeout(silence, pieces.message()).await;
-            let piece = piece.map_err(io::Error::from)?.map_err(io::Error::other)?;
-            Ok::<_, io::Error>(piece.map(|piece| (piece.bytes, pieces)))
-        };
-        Ok(stream::try_unfold(pieces, next).boxed())
-    }
-
-    /// Fetches a file that this node lacks, with pauses: others use its disk and the network, too.
-    ///
-    /// # Errors
-    /// No node has it now, or this one cannot keep it. The text says which.
-    pub async fn catch_up_with_file(&self, hash: FileHash, size: u64) -> Result<(), String> {
-        let pieces = self.read_file_elsewhere(hash, 0, size).await;
-        let pieces = pieces.ok_or("no other node has it now")?;
-        let slowly = stream::unfold(pieces, |mut pieces| async move {
-            let since = Instant::now();
-            let piece = pieces.next().await?;
-            sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
-            Some((piece, pieces))
-        });
-        self.keep(hash, size, slowly.boxed()).await
+        read_range(self.files_at(node)?, hash, from, length, silence).await
     }
 
     async fn keep(&self, hash: FileHash, size: u64, pieces: Pieces) -> Result<(), String> {
-        let _coming = self.files().announce(hash);
         match self.files().receive(size, pieces).await {
             Ok(received) if received == hash => Ok(()),
             Ok(_) => Err("its bytes have changed on the way".to_owned()),
             Err(error) => Err(error.to_string()),
         }
     }
+}
+
+fn route(group: &OpenraftGroup, node: NodeId) -> Result<(&PeerClient, Address), Status> {
+    let unknown = || Status::unavailable("the node cannot be reached");
+    let calls = group.calls().map_err(|_| unknown())?;
+    Ok((calls, group.address_of(node).ok_or_else(unknown)?))
+}
+
+/// A new connection for many concurrent calls. Its large flow-control window fills a long link.
+fn bulk_client(group: &OpenraftGroup, node: NodeId) -> Result<FilesClient<Channel>, Status> {
+    let (calls, address) = route(group, node)?;
+    Ok(FilesClient::new(calls.channel(node, &address)))
+}
+
+async fn read_range(
+    mut client: FilesClient<Channel>,
+    hash: FileHash,
+    from: u64,
+    length: u64,
+    silence: Duration,
+) -> Result<Pieces, Status> {
+    let request = ReadRequest {
+        name: hash.to_string(),
+        from,
+        length,
+    };
+    let limit = ANSWERING + Duration::from_secs(length / VERIFIED_BYTES_PER_S);
+    let late = |_| Status::deadline_exceeded("no answer in time");
+    let begun = timeout(limit, client.read(request)).await;
+    let pieces = begun.map_err(late)??.into_inner();
+    let next = move |mut pieces: tonic::Streaming<Piece>| async move {
+        let piece = timeout(silence, pieces.message()).await;
+        let piece = piece.map_err(io::Error::from)?.map_err(io::Error::other)?;
+        Ok::<_, io::Error>(piece.map(|piece| (piece.bytes, pieces)))
+    };
+    Ok(stream::try_unfold(pieces, next).boxed())
+}
+
+/// Passes a whole file through, but yields an error in place of the last piece if the content does not
+/// match the hash. The reader therefore never receives a complete corrupt file.
+fn verified(pieces: Pieces, hash: FileHash, size: u64) -> Pieces {
+    let (mut context, mut remaining) = (digest::Context::new(&SHA256), size);
+    let check = move |piece: io::Result<Bytes>| {
+        let piece = piece?;
+        context.update(&piece);
+        remaining = remaining.saturating_sub(piece.len() as u64);
+        if remaining == 0 && context.clone().finish().as_ref() != hash.0 {
+            let reason = "the content does not match the hash";
+            return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
+        }
+        Ok(piece)
+    };
+    pieces.map(check).boxed()
 }
 
 /// Gives files to other nodes, and takes new ones.
@@ -187,7 +244,9 @@ impl Files for FileService {
         let (cluster, from) = for_member(&self.cluster, &request)?;
         let &KeepRequest { ref name, size } = request.get_ref();
         let hash = self::name(name)?;
-        if !cluster.files().need(&hash) {
+        let store = cluster.files();
+        if !store.need(&hash) || store.verify(hash).await.is_err() {
+            let _coming = store.announce(hash);
             let pieces = cluster.read_file_at(from, hash, 0, size, SILENCE).await?;
             let kept = cluster.keep(hash, size, pieces).await;
             kept.map_err(Status::unavailable)?;
@@ -200,6 +259,15 @@ impl Files for FileService {
         let taken = cluster.take_from(from, request.get_ref()).await?;
         let name = taken.to_string();
         Ok(Response::new(TakeResponse { name }))
+    }
+
+    async fn inventory(
+        &self,
+        request: Request<InventoryRequest>,
+    ) -> Result<Response<InventoryResponse>, Status> {
+        let (cluster, _) = for_member(&self.cluster, &request)?;
+        let answer = inventory::answer(cluster.files(), request.get_ref());
+        answer.await.map(Response::new)
     }
 
     type ReadStream = BoxStream<'static, Result<Piece, Status>>;

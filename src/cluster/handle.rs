@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use tonic::Code;
 use uuid::Uuid;
 
+use super::files::{Change, FileGuard};
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
 use super::liveness::heartbeat::HeartbeatSender;
@@ -53,6 +54,7 @@ pub struct Cluster {
     pub(super) own: LocalNode,
     pub(super) relay: Relay,
     pub(super) uploads: Uploads,
+    file_guard: FileGuard,
     pub(super) suspicion: Suspicion,
     pub(super) quotas: Quotas,
     incarnation: watch::Sender<Option<u64>>,
@@ -86,6 +88,7 @@ impl Cluster {
         let admin = MembershipAdmin::new(group.clone(), views.clone(), heartbeats.clone());
         let (incarnation, stopped) = (watch::channel(None).0, watch::channel(None).0);
         Self {
+            file_guard: FileGuard::new(group.clone(), views.clone()),
             group,
             views,
             marks,
@@ -150,6 +153,7 @@ impl Cluster {
             heartbeats: self.heartbeats.clone(),
             admin: self.admin.clone(),
             own: self.own.clone(),
+            file_guard: Some(self.file_guard.clone()),
         };
         let failover = FastFailover {
             group: self.group.clone(),
@@ -258,8 +262,11 @@ impl Cluster {
     /// Removes a node from the cluster for good. Any node passes this on to the leader.
     pub async fn remove_node(&self, node: NodeId, forwarded: bool) -> Result<(), AdminError> {
         let Some(leader) = self.elsewhere(forwarded)? else {
-            return self.admin.remove_node(node).await;
+            let removal = self.admin.remove_node(node);
+            return self.file_guard.run(Change::removal(node), removal).await;
         };
+        // A leader of a release before store format 3 does not check the files itself.
+        self.file_guard.check(Change::removal(node)).await?;
         let (calls, at) = self.way(leader)?;
         let answer = calls
             .remove(

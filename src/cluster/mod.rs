@@ -7,7 +7,7 @@
 //! rpc          calls to other nodes
 //! quota        limits for requests at all nodes together
 //! relay        messages from node to node outside the log
-//! files        uploaded files, whose bytes are not in the log either
+//! files        uploaded files, which are not in the log either: transfer, inventory, the guard on membership changes
 //! raft_group   what the code above needs of Raft; openraft_group implements it, and so does the simulation
 //! server       calls from other nodes
 //! status       the cluster as operators see it
@@ -41,7 +41,7 @@ pub mod verdict;
 
 pub use client::propose::Proposer;
 pub use client::read::Reads;
-pub use files::{FileService, Pieces};
+pub use files::{FetchError, FileService, Pieces};
 pub use gauges::Gauges;
 pub use handle::Cluster;
 pub use liveness::lease::MajorityLease;

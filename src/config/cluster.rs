@@ -35,7 +35,7 @@ pub struct Cluster {
     /// How many milliseconds the senior must be healthy before it becomes the leader.
     pub transfer_after_ms: u64,
     /// After so many seconds without a heartbeat a node is removed from the cluster, if three
-    /// voters remain. 0: never.
+    /// voters remain and a majority of them stores every uploaded file. 0: never.
     pub remove_after_s: u64,
     /// The newest storage format that this node may write. 0: the newest that it knows. Set the
     /// older one if you may have to downgrade.

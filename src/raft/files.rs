@@ -3,9 +3,11 @@
 //!
 //! A file is there as a whole or not at all: it gets its name when it is complete and synced.
 
+mod integrity;
+
 use std::collections::HashMap;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,6 +19,7 @@ use futures_util::{Stream, StreamExt, stream};
 use ring::digest::{self, SHA256};
 use tokio::task::spawn_blocking;
 
+use self::integrity::{Verification, VerifiedCache};
 use super::storage::damaged;
 use crate::state::files::FileHash;
 use crate::telemetry::metrics::process;
@@ -60,6 +63,9 @@ struct Inner {
     there: Mutex<HashMap<FileHash, Instant>>,
     /// What other nodes are sending.
     coming: Mutex<Vec<FileHash>>,
+    verified: VerifiedCache,
+    losses: AtomicU64,
+    corrupt_copies: AtomicU64,
     next: AtomicU64,
 }
 
@@ -113,6 +119,9 @@ impl FileStore {
             dir,
             there: Mutex::new(there),
             coming: Mutex::default(),
+            verified: VerifiedCache::default(),
+            losses: AtomicU64::new(0),
+            corrupt_copies: AtomicU64::new(0),
             next: AtomicU64::new(0),
         })))
     }
@@ -201,22 +210,20 @@ impl FileStore {
         })
     }
 
-    /// A part of a file, piece by piece.
+    /// Streams a byte range of a file, after verifying the whole file unless that was done a moment
+    /// ago.
     ///
     /// # Errors
-    /// The file is not there, or the disk failed.
+    /// See [`FileStore::verify`].
     pub async fn read(
         &self,
         hash: &FileHash,
         from: u64,
         length: u64,
     ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + use<>> {
-        let path = self.path(hash);
-        let file = blocking(move || File::open(path)).await;
-        if matches!(&file, Err(error) if error.kind() == io::ErrorKind::NotFound) {
-            self.there().remove(hash); // somebody has deleted it, so it is fetched again
-        }
-        let state = (Arc::new(file?), from, length);
+        let (store, hash) = (self.clone(), *hash);
+        let file = blocking(move || store.open_verified(&hash, Verification::Cached)).await?;
+        let state = (Arc::new(file), from, length);
         Ok(stream::try_unfold(state, |(file, at, left)| async move {
             if left == 0 {
                 return Ok(None);
@@ -233,21 +240,29 @@ impl FileStore {
         }))
     }
 
-    /// Hands a whole file over, piece by piece. Blocks.
+    /// Passes a whole file to `take`, piece by piece. Returns false, without calling `take`, if this
+    /// node has no intact copy. Blocks.
     ///
     /// # Errors
-    /// The file is not there, the disk failed, or `take` does.
+    /// The disk failed, or `take` did.
     pub(super) fn copy(
         &self,
         hash: &FileHash,
         mut take: impl FnMut(&[u8]) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let mut file = File::open(self.path(hash))?;
-        let mut piece = vec![0; PIECE];
+    ) -> io::Result<bool> {
+        let file = match self.open_verified(hash, Verification::Fresh) {
+            Ok(file) => file,
+            Err(_) if !self.has(hash) => return Ok(false),
+            Err(error) => return Err(error),
+        };
+        let (mut piece, mut offset) = (vec![0; PIECE], 0);
         loop {
-            match file.read(&mut piece)? {
-                0 => return Ok(()),
-                length => take(&piece[..length])?,
+            match file.read_at(&mut piece, offset)? {
+                0 => return Ok(true),
+                length => {
+                    take(&piece[..length])?;
+                    offset += length as u64;
+                }
             }
         }
     }
@@ -271,7 +286,7 @@ impl FileStore {
                 };
             }
         }
-        Ok(())
+        self.purge_quarantine(is_used)
     }
 }
 
@@ -333,11 +348,14 @@ impl Draft {
         self.file.sync_all()?;
         let hash = self.hash.clone().finish();
         let hash = FileHash(hash.as_ref().try_into().map_err(io::Error::other)?);
-        if !self.store.need(&hash) {
-            // A second one with the same bytes replaces the first.
+        self.store.0.verified.insert(hash, &self.file.metadata()?);
+        {
+            // An existing copy is replaced, because it may be corrupt without anybody knowing.
+            let mut index = self.store.there();
             fs::rename(&self.path, self.store.path(&hash))?;
-            self.store.there().insert(hash, Instant::now());
+            index.insert(hash, Instant::now());
         }
+        let _ = fs::remove_file(self.store.quarantine_path(&hash)); // there usually is none
         File::open(&self.store.0.dir)?.sync_all()?;
         Ok(hash)
     }
@@ -390,6 +408,22 @@ mod tests {
                 assert_eq!(part.concat(), bytes[from..from + length]);
             }
         }
+    }
+
+    #[tokio::test]
+    async fn a_corrupt_copy_is_quarantined_until_a_good_one_arrives() {
+        let (dir, store) = store();
+        let hash = store.receive(3, pieces(b"abc")).await.unwrap();
+        fs::write(store.path(&hash), "abd").unwrap();
+        let error = store.verify(hash).await.unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::InvalidData);
+        store.rescan().await.unwrap();
+        store.delete_unused(|_| true).unwrap();
+        assert!(!store.has(&hash));
+        assert_eq!(fs::read(store.quarantine_path(&hash)).unwrap(), b"abd");
+        store.receive(3, pieces(b"abc")).await.unwrap();
+        store.scrub(hash).await.unwrap();
+        assert_eq!(names(dir.path()), 1);
     }
 
     #[tokio::test]

@@ -16,7 +16,10 @@ pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let (user, search) = (call.query.get("username"), call.query.get("search"));
     let by_size = call.query.flag("largest");
-    let files = listed(&state, user, search.unwrap_or_default(), by_size);
+    let mut files = listed(&state, user, search.unwrap_or_default(), by_size);
+    if call.query.flag("unavailable") {
+        call.service.retain_unavailable(&state, &mut files).await;
+    }
     let files = files
         .into_iter()
         .map(|(number, file)| entity(number, &file));

@@ -1,8 +1,10 @@
 //! Checks a backup while it is read: whether this release can read each record, whether anything is
 //! missing, and whether the hashes of the audit log follow from each other.
 //!
-//! It looks at one record at a time. All it keeps is which messages are erased, a bit for each.
+//! It looks at one record at a time. It keeps one bit for each erased message and the hash of each
+//! uploaded file.
 
+use std::collections::BTreeSet;
 use std::io::Read;
 
 use sha2::{Digest, Sha256};
@@ -29,6 +31,8 @@ pub struct Inspection<R: Read> {
     payloads: (Numbers, Numbers),
     /// The file that is being read.
     read: Option<(FileHash, Sha256)>,
+    /// The files that the state refers to and that have not been read yet.
+    expected_files: BTreeSet<FileHash>,
     is_over: bool,
 }
 
@@ -54,12 +58,19 @@ impl<R: Read> Inspection<R> {
             erased: Erased::default(),
             payloads: Default::default(),
             read: None,
+            expected_files: BTreeSet::new(),
             is_over: false,
         }
     }
 
     pub fn head(&self) -> &Head {
         self.records.head()
+    }
+
+    /// How many uploaded files the backup lacks, once all of it has been read. Such a backup can
+    /// still be restored.
+    pub fn missing_files(&self) -> usize {
+        self.expected_files.len()
     }
 
     /// The checksum of the state, as `hearth state` shows it.
@@ -88,6 +99,7 @@ impl<R: Read> Inspection<R> {
         if !archive.is_empty() {
             self.archive = (archive.start, archive.end);
         }
+        self.expected_files.extend(one.files.hashes());
         self.erased.extend(one.messages.erased);
         let payloads = one.pubsub.used_payloads();
         payloads.for_each(|number| self.payloads.0.add(number));
@@ -133,6 +145,7 @@ impl<R: Read> Inspection<R> {
             Some((same, bytes)) if same == *hash => bytes,
             other => {
                 check_file(other)?;
+                self.expected_files.remove(hash);
                 Sha256::new()
             }
         };

@@ -5,6 +5,7 @@
 //!                             upkeep: a node fetches what it lacks, and deletes what nobody has any more
 //! ```
 
+mod replication;
 mod slots;
 mod upkeep;
 mod upload;
@@ -156,6 +157,12 @@ fn room_at(state: &State, size: u64) -> Option<Timestamp> {
 }
 
 impl Service {
+    /// Keeps only the files of which no reachable node has a copy.
+    pub async fn retain_unavailable(&self, state: &State, files: &mut Vec<(u64, Arc<File>)>) {
+        let inventory = self.parts.cluster.file_inventory(&state.files).await;
+        files.retain(|(_, file)| inventory.is_unavailable(&file.hash));
+    }
+
     /// Removes a file. Its bytes go soon after, unless another file has the same ones.
     ///
     /// # Errors

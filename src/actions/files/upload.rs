@@ -4,7 +4,7 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use futures_util::{Stream, StreamExt};
+use futures_util::Stream;
 
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
@@ -102,18 +102,12 @@ impl Service {
         }
     }
 
-    /// A part of a file. If this node does not have it yet, it comes from another one.
+    /// Streams a byte range of a file, from another node if this one has no intact copy.
     ///
     /// # Errors
-    /// No node can give it now.
+    /// No reachable node has one.
     pub async fn read_file(&self, file: &File, from: u64, length: u64) -> io::Result<Pieces> {
-        let cluster = &self.parts.cluster;
-        if cluster.files().has(&file.hash)
-            && let Ok(pieces) = cluster.files().read(&file.hash, from, length).await
-        {
-            return Ok(pieces.boxed());
-        }
-        let elsewhere = cluster.read_file_elsewhere(file.hash, from, length).await;
-        elsewhere.ok_or_else(|| io::ErrorKind::NotFound.into())
+        let pieces = self.parts.cluster.read_file(file, from, length).await;
+        pieces.ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }

@@ -36,6 +36,9 @@ pub const NOTE: Endpoint = post("/backup").own();
 /// all settings with the API secret, messages, and the audit log. So keep it safe, or encrypt it.
 /// What each node has for itself is not in it: hearth.toml, certificates, and the secret of the
 /// cluster.
+///
+/// If uploaded files are missing, the backup is still written, but the exit status is 7 and --keep
+/// deletes nothing.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 pub struct Backup {
@@ -133,8 +136,17 @@ impl Backup {
         let mut inspection = Inspection::new(BackupReader::open(Copying { input, out: &out })?);
         // Whatever is read here is written there, too. Only a backup that is good gets its name.
         inspection.try_for_each(|record| record.map(drop))?;
+        let missing = inspection.missing_files();
         let mut known = contents(inspection);
         let written = out.into_inner().finish()?.finish()?;
+        if missing > 0 {
+            // It does not count as the last backup, and older ones may have the missing files.
+            if let Some(written) = written {
+                known.insert(0, ("file", written.to_string_lossy().into()));
+                show(&self.output, known)?;
+            }
+            return Err(incomplete(missing));
+        }
         let noted = client.send(&question(NOTE, &path(NOTE, |_| None)?)?);
         if let Err(error) = noted.and_then(super::client::Answer::success) {
             eprintln!("hearth: the backup is complete, but the cluster cannot note it: {error}");
@@ -155,8 +167,21 @@ impl Verify {
         let mut inspection = self.source.open("reading")?;
         let read = inspection.try_for_each(|record| record.map(drop));
         read.map_err(|error| self.source.named(&error))?;
-        show(&self.output, contents(inspection))
+        let missing = inspection.missing_files();
+        show(&self.output, contents(inspection))?;
+        match missing {
+            0 => Ok(()),
+            _ => Err(incomplete(missing)),
+        }
     }
+}
+
+/// The failure of a backup that can be restored but lacks uploaded files.
+pub fn incomplete(missing: usize) -> Failure {
+    let text = format!(
+        "the backup is incomplete: it lacks {missing} of the uploaded files, because the node had no intact copy. Everything else can be restored. `hearth file list --unavailable` lists the files that no node has"
+    );
+    refusal(Status::Unwell, text)
 }
 
 /// Passes on what it reads, and writes the same.
@@ -192,6 +217,7 @@ fn contents(inspection: Inspection<impl Read>) -> Fields {
         ("messages", count("messages")),
         ("auditEntries", count("auditEntries")),
         ("files", count("files")),
+        ("missingFiles", inspection.missing_files().into()),
         ("checksum", HEXLOWER.encode(&inspection.checksum()).into()),
     ]
 }

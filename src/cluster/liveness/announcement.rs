@@ -23,7 +23,7 @@ use crate::wire::cluster::{JoinRequest, JoinResponse, join_response};
 /// How often it is checked whether something has to be announced.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// How long reporting the address may delay the rest.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the log may take.
 const LOG_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long another member may take to answer.

@@ -8,6 +8,8 @@
 //! The next voter stands a moment later, if there is no leader by then. A voter that refuses a
 //! candidate because it lacks entries stands soon after. If the leader was alive, the election
 //! costs some milliseconds.
+//!
+//! The timeouts grow with the measured round trip to the leader, so they stay short on a LAN.
 
 use std::future::Future;
 use std::pin::pin;
@@ -19,6 +21,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::Notify;
 
+use super::MAX_ROUND_TRIP;
 use crate::actors::Views;
 use crate::cluster::openraft_group::OpenraftGroup;
 use crate::cluster::raft_group::RaftCandidate;
@@ -29,7 +32,11 @@ const PING: Duration = Duration::from_millis(100);
 /// A ping without an answer for so many steps of this length has failed. A process that was itself
 /// frozen meanwhile must not blame the leader: it finds that one step is over, not all.
 const STEP: Duration = Duration::from_millis(100);
-const STEPS: usize = 7;
+const STEPS: u128 = 7;
+/// A call on a new connection takes three round trips: TCP, TLS and the call itself.
+const ROUND_TRIPS_PER_CALL: u32 = 3;
+/// After so many consecutive pings above [`MAX_ROUND_TRIP`] the log warns about the latency.
+const SLOW_PINGS: u32 = 8;
 /// How long another voter waits until it suspects the leader as well, before it says no.
 const ASKING: Duration = Duration::from_millis(200);
 /// How long each voter waits for every voter that is more senior,
@@ -38,6 +45,37 @@ const TURN: Duration = Duration::from_millis(250);
 const REFUSED: Duration = Duration::from_millis(20);
 /// How often a node stands to get beyond the term of such a candidate.
 const ATTEMPTS: usize = 4;
+
+/// The latency of the last answered ping.
+#[derive(Default)]
+struct Latency {
+    last: Option<(NodeId, Duration)>,
+    slow_pings: u32,
+}
+
+impl Latency {
+    fn record(&mut self, leader: NodeId, round_trip: Duration) {
+        self.last = Some((leader, round_trip.min(MAX_ROUND_TRIP)));
+        self.slow_pings = match round_trip > MAX_ROUND_TRIP {
+            true => self.slow_pings.saturating_add(1),
+            false => 0,
+        };
+        if self.slow_pings == SLOW_PINGS {
+            tracing::warn!(
+                leader,
+                round_trip = ?round_trip,
+                supported = ?MAX_ROUND_TRIP,
+                "the round trip to the leader is longer than a cluster supports, so requests may fail; place the nodes closer together"
+            );
+        }
+    }
+
+    /// What the network may add to a call. A leader that has never answered may be far away.
+    fn allowance(&self, leader: NodeId) -> Duration {
+        let measured = self.last.filter(|(node, _)| *node == leader);
+        measured.map_or(MAX_ROUND_TRIP, |(_, round_trip)| round_trip) * ROUND_TRIPS_PER_CALL
+    }
+}
 
 /// The leader that does not answer this node. Clones are handles to the same one.
 #[derive(Clone, Debug, Default)]
@@ -97,7 +135,7 @@ pub struct FastFailover<G = OpenraftGroup> {
 impl<G: RaftCandidate> FastFailover<G> {
     /// Watches whoever leads, until this node stops.
     pub async fn run(self) {
-        let me = self.group.me();
+        let (me, mut latency) = (self.group.me(), Latency::default());
         loop {
             let another = |leader: Option<NodeId>, _| leader.is_some_and(|leader| leader != me);
             self.group.wait_for_leader(another).await;
@@ -105,13 +143,13 @@ impl<G: RaftCandidate> FastFailover<G> {
                 continue;
             };
             // A learner pings as well: it may vote from one moment to the next.
-            if self.answers(leader).await {
+            if self.answers(leader, &mut latency).await {
                 self.suspicion.set(None);
                 continue;
             }
             self.suspicion.set(Some(leader));
             if self.turn(leader).is_some() {
-                self.replace(leader).await;
+                self.replace(leader, latency.allowance(leader)).await;
             } else {
                 self.group.until(self.group.now() + PING).await;
             }
@@ -119,10 +157,14 @@ impl<G: RaftCandidate> FastFailover<G> {
     }
 
     /// Pings the leader. A connection may break without a reason, so there is a second attempt.
-    async fn answers(&self, leader: NodeId) -> bool {
+    async fn answers(&self, leader: NodeId, latency: &mut Latency) -> bool {
         for _ in 0..2 {
-            match self.patiently(self.group.ping(leader)).await {
-                Some(Ok(())) => return true,
+            let (sent, allowance) = (self.group.now(), latency.allowance(leader));
+            match self.patiently(allowance, self.group.ping(leader)).await {
+                Some(Ok(())) => {
+                    latency.record(leader, self.group.now().saturating_sub(sent + PING));
+                    return true;
+                }
                 Some(Err(error)) => tracing::debug!(leader, %error, "the leader cannot be pinged"),
                 None => return false,
             }
@@ -130,9 +172,13 @@ impl<G: RaftCandidate> FastFailover<G> {
         false
     }
 
-    async fn patiently<T: Send>(&self, work: impl Future<Output = T> + Send) -> Option<T> {
+    async fn patiently<T: Send>(
+        &self,
+        allowance: Duration,
+        work: impl Future<Output = T> + Send,
+    ) -> Option<T> {
         let mut work = pin!(work);
-        for _ in 0..STEPS {
+        for _ in 0..STEPS + allowance.as_millis() / STEP.as_millis() {
             let done = self.group.within(STEP, &mut work).await;
             if done.is_some() {
                 return done;
@@ -142,7 +188,7 @@ impl<G: RaftCandidate> FastFailover<G> {
     }
 
     /// Replaces the leader, unless it answers or another one leads before a majority agrees.
-    async fn replace(&self, leader: NodeId) {
+    async fn replace(&self, leader: NodeId, allowance: Duration) {
         let answers = async {
             while self.group.ping(leader).await.is_err() {
                 self.group.until(self.group.now() + PING).await;
@@ -159,7 +205,7 @@ impl<G: RaftCandidate> FastFailover<G> {
             () = answers => {}
             () = agreed => {
                 tracing::warn!(leader, "a majority gets no answer from the leader");
-                self.succeed(leader).await;
+                self.succeed(leader, allowance).await;
             }
         }
     }
@@ -187,13 +233,13 @@ impl<G: RaftCandidate> FastFailover<G> {
     }
 
     /// Stands for election once it is this node's turn, unless somebody else leads by then.
-    async fn succeed(&self, gone: NodeId) {
+    async fn succeed(&self, gone: NodeId, allowance: Duration) {
         let Some(turn) = self.turn(gone) else { return };
         if turn > 0 {
             tokio::select! {
                 biased;
                 () = self.group.wait_for_leader(|leader, _| leader != Some(gone)) => return,
-                () = self.turn_comes(TURN * turn) => {}
+                () = self.turn_comes((TURN + allowance) * turn) => {}
             }
         }
         // The term of a candidate that was refused is spent, for it has voted for itself: this one

@@ -45,6 +45,9 @@ impl<G: RaftMember> HeartbeatSender<G> {
                 Err(HeartbeatError::Temporary(error)) => {
                     tracing::debug!(error, "the leader did not answer a heartbeat");
                     failures += 1;
+                    if failures == FAILURES && timer.end().is_some() {
+                        tracing::warn!(error, "heartbeats to the leader keep failing");
+                    }
                 }
             }
             self.group.set_lease(timer.end());

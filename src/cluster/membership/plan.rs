@@ -114,6 +114,8 @@ pub struct Planner {
     timeouts: Timeouts,
     well: Option<(Uuid, Duration)>,
     tried: Option<(Duration, u32)>,
+    /// Membership changes that are not proposed again before the given time.
+    postponed: Vec<(Action, Duration)>,
 }
 
 impl ClusterView {
@@ -187,11 +189,23 @@ impl Planner {
             timeouts,
             well: None,
             tried: None,
+            postponed: Vec::new(),
         }
+    }
+
+    /// Skips a membership change until the given time, so that it does not starve other actions while
+    /// it waits for uploaded files.
+    pub fn postpone(&mut self, action: Action, until: Duration) {
+        self.postponed.push((action, until));
+    }
+
+    fn is_due(&self, action: &Action) -> bool {
+        self.postponed.iter().all(|(other, _)| other != action)
     }
 
     /// `None` if nothing is to be done.
     pub fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
+        self.postponed.retain(|(_, until)| *until > view.now);
         self.down(view)
             .or_else(|| end_sessions(view))
             .or_else(|| finish(view))
@@ -233,16 +247,13 @@ impl Planner {
             .filter(well)
             .filter(|_| !view.is_changing())
             .collect();
-        learners
+        let replacements = learners.iter().filter_map(|learner| view.succeeds(learner));
+        let promotions = learners
             .iter()
-            .find_map(|learner| view.succeeds(learner))
-            .or_else(|| {
-                let next = learners
-                    .iter()
-                    .find(|learner| view.before(learner).is_none())
-                    .filter(|_| view.voters() < VOTERS)?;
-                Some(Action::Promote(next.id))
-            })
+            .filter(|learner| view.before(learner).is_none() && view.voters() < VOTERS)
+            .map(|learner| Action::Promote(learner.id));
+        let mut actions = replacements.chain(promotions);
+        actions.find(|action| self.is_due(action))
     }
 
     fn remove(&self, view: &ClusterView) -> Option<Action> {
@@ -252,8 +263,9 @@ impl Planner {
         };
         view.members
             .iter()
-            .find(may)
+            .filter(may)
             .map(|member| Action::Remove(member.id))
+            .find(|action| self.is_due(action))
     }
 
     /// Leadership follows the senior once it was well for a while, unless it is about to stop.

@@ -1,17 +1,21 @@
 //! Runs the leader's loop: it collects a view of the cluster, lets [`super::plan`] choose an
 //! action, and carries it out.
 
+use std::collections::HashMap;
 use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use uuid::Uuid;
 
-use super::admin::MembershipAdmin;
+use super::admin::{AdminError, MembershipAdmin};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
 use super::plan::{Action, ClusterView, MISSED, MemberView, Planner, Timeouts};
 use crate::actors::Views;
 use crate::base::clock;
+use crate::cluster::files::{Change, FileGuard};
+use crate::cluster::liveness::MAX_ROUND_TRIP;
 use crate::cluster::local_node;
 use crate::cluster::local_node::LocalNode;
 use crate::cluster::openraft_group::OpenraftGroup;
@@ -21,7 +25,12 @@ use crate::raft::NodeId;
 use crate::state::nodes::Command as Nodes;
 
 const INTERVAL: Duration = Duration::from_millis(200);
-const PINGING: Duration = Duration::from_millis(200);
+/// Long enough for a refused connection to be reported from the farthest node.
+const PINGING: Duration = MAX_ROUND_TRIP;
+/// How often a membership change that waits for uploaded files is tried again.
+const GUARDED_RETRY: Duration = Duration::from_secs(2);
+/// How often the log says that it still waits.
+const GUARDED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// Every so many rounds all nodes are pinged, not only silent ones.
 const ALL: u64 = 10;
 
@@ -32,6 +41,23 @@ pub struct Reconciler<G = OpenraftGroup> {
     pub heartbeats: HeartbeatTable,
     pub admin: MembershipAdmin<G>,
     pub own: LocalNode,
+    /// `None` in the simulation, which has no files.
+    pub file_guard: Option<FileGuard>,
+}
+
+/// When each guarded change was last logged as failed.
+#[derive(Clone, Default)]
+struct GuardedLog(Arc<Mutex<HashMap<Change, Duration>>>);
+
+impl GuardedLog {
+    fn failed(&self, change: Change, error: &AdminError, now: Duration) {
+        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        logged.retain(|_, at| now.saturating_sub(*at) < GUARDED_LOG_INTERVAL);
+        logged.entry(change).or_insert_with(|| {
+            tracing::info!(%error, "a membership change is postponed");
+            now
+        });
+    }
 }
 
 /// What was logged last, so that it is not logged in every round.
@@ -69,6 +95,7 @@ impl<G: RaftMember> Reconciler<G> {
     /// Runs until the node stops.
     pub async fn run(self, timeouts: Timeouts) {
         let (mut planner, mut logged) = (Planner::new(timeouts), LastLogged::default());
+        let guarded_log = GuardedLog::default();
         for number in 0_u64.. {
             let next = self.group.now() + INTERVAL;
             logged.leader(&self.group.raft_status());
@@ -79,10 +106,45 @@ impl<G: RaftMember> Reconciler<G> {
             // A heartbeat may have come in the meantime.
             let view = self.view(&ended);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
-                logged.done(action, self.carry_out(action).await);
+                if self.spawn_guarded(action, &guarded_log) {
+                    planner.postpone(action, self.group.now() + GUARDED_RETRY);
+                } else {
+                    logged.done(action, self.carry_out(action).await);
+                }
             }
             self.group.until(next).await;
         }
+    }
+
+    /// Hands a membership change to the [`FileGuard`], which runs it in the background so that this
+    /// loop keeps detecting failures. Returns false for an action that needs no guard.
+    fn spawn_guarded(&self, action: Action, log: &GuardedLog) -> bool {
+        let (promoted, removed) = match action {
+            Action::Promote(_) if self.views.load().files.is_empty() => return false,
+            Action::Promote(id) => (Some(id), None),
+            Action::Replace { old, new } => (Some(new), Some(old)),
+            Action::Remove(id) => (None, Some(id)),
+            _ => return false,
+        };
+        let Some(guard) = &self.file_guard else {
+            return false;
+        };
+        let admin = self.admin.clone();
+        let apply = async move {
+            match (promoted, removed) {
+                (Some(new), Some(old)) => admin.replace(old, new).await,
+                (Some(id), None) => admin.promote(id).await,
+                (None, Some(id)) => admin.remove_node(id).await,
+                (None, None) => Ok(()),
+            }
+        };
+        let (change, log, now) = (Change { promoted, removed }, log.clone(), self.group.now());
+        guard.spawn(change, apply, move |result| {
+            if let Err(error) = result {
+                log.failed(change, &error, now);
+            }
+        });
+        true
     }
 
     /// `None` while another node leads. `ended` are nodes whose process has ended.

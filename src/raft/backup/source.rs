@@ -3,6 +3,8 @@
 use std::io::{self, Write};
 use std::ops::Range;
 use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::Stream;
@@ -24,6 +26,9 @@ use crate::state::files::FileHash;
 const TOGETHER: usize = 2;
 /// How many ledger records are read at a time.
 const STEP: usize = 128;
+/// How long a backup waits for a corrupt copy to be replaced from a peer.
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(10);
+const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What a node makes its backups from. Clones share it.
 #[derive(Clone)]
@@ -132,19 +137,38 @@ impl Backup {
             keys(Ledger::Payloads),
             is_used,
         )?;
-        for hash in state.files() {
-            self.write_file(&mut writer, &hash)?;
-        }
+        self.write_files(&mut writer, state.files())?;
         writer.finish()
     }
 
-    /// One that this node has not fetched yet is left out. Whoever needs it knows of that before.
-    fn write_file(&self, writer: &mut BackupWriter<impl Write>, hash: &FileHash) -> io::Result<()> {
-        if !self.files.has(hash) {
-            tracing::warn!(%hash, "a backup lacks an uploaded file");
-            return Ok(());
+    /// Leaves out the files of which this node has no intact copy. Whoever reads the backup finds that
+    /// out by comparing the files with the state.
+    fn write_files(
+        &self,
+        writer: &mut BackupWriter<impl Write>,
+        hashes: impl IntoIterator<Item = FileHash>,
+    ) -> io::Result<()> {
+        let (mut skipped, mut repairable) = (Vec::new(), Vec::new());
+        for hash in hashes {
+            let was_stored = self.files.has(&hash);
+            if !self.files.copy(&hash, |piece| writer.file(&hash, piece))? {
+                skipped.push(hash);
+                repairable.extend(was_stored.then_some(hash));
+            }
         }
-        self.files.copy(hash, |piece| writer.file(hash, piece))
+        let deadline = Instant::now() + REPAIR_TIMEOUT;
+        while !repairable.is_empty() && Instant::now() < deadline {
+            thread::sleep(REPAIR_POLL_INTERVAL);
+            repairable.retain(|hash| !self.files.has(hash));
+        }
+        let mut missing = 0_u64;
+        for hash in skipped {
+            missing += u64::from(!self.files.copy(&hash, |piece| writer.file(&hash, piece))?);
+        }
+        if missing > 0 {
+            tracing::warn!(missing, "a backup lacks uploaded files");
+        }
+        Ok(())
     }
 
     /// Writes those records of a ledger that the state refers to.

@@ -18,11 +18,15 @@ use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
-use super::{Target, convert, snapshot};
+use super::{Purpose, Target, convert, snapshot};
 use crate::raft::snapshot::SnapshotFile;
 use crate::raft::types::{TypeConfig, Vote};
 use crate::wire::raft::AppendRequest;
 use crate::wire::raft::raft_client::RaftClient;
+
+/// The timeout for opening a replication stream. openraft proposes the heartbeat interval, which is
+/// too short for a new connection to another region.
+const OPEN_STREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
 type Client = RaftClient<Channel>;
 type Error = RPCError<TypeConfig>;
@@ -62,7 +66,7 @@ impl RaftConnection {
         F: Future<Output = Result<Response<A>, Status>>,
     {
         let target = self.target()?;
-        let answer = target.within(option.soft_ttl(), send(target.client()));
+        let answer = target.within(option.hard_ttl(), send(target.client()));
         read(answer.await?.into_inner()).map_err(|status| failed(&status))
     }
 }
@@ -135,8 +139,12 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             };
             let target = self.target()?;
             let (outgoing, encode_error) = encode(stream::iter([first]).chain(requests));
+            let limit = match target.purpose {
+                Purpose::Heartbeat => option.soft_ttl(),
+                Purpose::Log | Purpose::Snapshot => OPEN_STREAM_TIMEOUT,
+            };
             let answers = target
-                .within(option.soft_ttl(), target.client().append(outgoing))
+                .within(limit, target.client().append(outgoing))
                 .await?
                 .into_inner();
             let answers = answers.map(|answer| {

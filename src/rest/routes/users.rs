@@ -173,6 +173,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 string("username", "Only the files of this user"),
                 string("search", "Only files with this text in their names"),
                 boolean("largest", "The largest first, not the newest"),
+                boolean("unavailable", "Only files that no reachable node stores"),
             ])],
     },
     Route {

@@ -116,6 +116,7 @@ impl Server {
             heartbeats,
             admin: admin.clone(),
             own: process.own.clone(),
+            file_guard: None,
         };
         let failover = FastFailover {
             group: process.clone(),

@@ -1,0 +1,142 @@
+//! Fetches the uploaded files that this node lacks: new ones, ones it missed while it was down, and
+//! ones whose local copy was found corrupt.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use crate::actions::{Service, ServiceError};
+use crate::cluster::{Cluster, FetchError};
+use crate::state::State;
+use crate::state::files::{File, FileHash, Files};
+
+/// How often the state is checked for new files.
+pub(super) const INTERVAL: Duration = Duration::from_millis(250);
+/// The limits of one batch. Progress is reported, and newer files are picked up, between batches.
+const BATCH_FILES: usize = 4096;
+const BATCH_BYTES: u64 = 1024 * 1024 * 1024;
+/// The delay before failed files are tried again. It grows with their number.
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(3);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(120);
+const RETRY_DELAY_PER_FILE: Duration = Duration::from_millis(5);
+/// How long a backup waits for files that this node is still fetching.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(15);
+
+/// The state of the replication between runs.
+pub(super) struct Replicator {
+    cluster: Cluster,
+    /// All files up to this number were stored when the store had reported `seen_losses`.
+    complete_up_to: u64,
+    seen_losses: u64,
+    failed: HashMap<FileHash, FetchError>,
+    /// The failed files that are not tried again before `retry_at`.
+    postponed: HashSet<FileHash>,
+    retry_at: Instant,
+}
+
+impl Replicator {
+    pub(super) fn new(cluster: Cluster) -> Self {
+        Self {
+            cluster,
+            complete_up_to: 0,
+            seen_losses: 0,
+            failed: HashMap::new(),
+            postponed: HashSet::new(),
+            retry_at: Instant::now(),
+        }
+    }
+
+    /// The files that this node lacks, newest first, one for each hash. On a node that has
+    /// everything this looks only at the files that were added since the last call.
+    pub(super) fn missing(&mut self, files: &Files) -> Vec<Arc<File>> {
+        let store = self.cluster.files();
+        let losses = store.losses();
+        if std::mem::replace(&mut self.seen_losses, losses) != losses {
+            self.complete_up_to = 0;
+        }
+        let (mut missing, mut hashes) = (Vec::new(), HashSet::new());
+        let mut complete_up_to = files.iter().next_back().map_or(0, |(number, _)| number);
+        for (number, file) in files.iter().rev() {
+            if number <= self.complete_up_to {
+                break;
+            }
+            if !store.has(&file.hash) {
+                complete_up_to = number - 1;
+                if hashes.insert(file.hash) {
+                    missing.push(Arc::clone(file));
+                }
+            }
+        }
+        self.complete_up_to = complete_up_to;
+        self.failed.retain(|hash, _| hashes.contains(hash));
+        missing
+    }
+
+    /// Fetches the next batch of the missing files. Returns false if none was due.
+    pub(super) async fn fetch(&mut self, missing: Vec<Arc<File>>) -> std::io::Result<bool> {
+        let store = self.cluster.files().clone();
+        if !self.postponed.is_empty() && Instant::now() >= self.retry_at {
+            self.postponed.clear();
+            // An operator may have copied the files in.
+            store.rescan().await?;
+        }
+        let (mut batch, mut bytes) = (Vec::new(), 0_u64);
+        for file in missing {
+            if batch.len() >= BATCH_FILES || bytes >= BATCH_BYTES {
+                break;
+            }
+            if !self.postponed.contains(&file.hash) && !store.is_coming(&file.hash) {
+                bytes = bytes.saturating_add(file.size);
+                batch.push(file);
+            }
+        }
+        if batch.is_empty() {
+            return Ok(false);
+        }
+        let failed = self.cluster.fetch_files(batch).await;
+        if let Some(error) = failed.values().next() {
+            if self.failed.is_empty() {
+                tracing::warn!(files = failed.len(), %error, "cannot fetch uploaded files");
+            }
+            self.postponed.extend(failed.keys().copied());
+            self.failed.extend(failed);
+            let count = u32::try_from(self.failed.len()).unwrap_or(u32::MAX);
+            let delay = RETRY_DELAY_PER_FILE.saturating_mul(count);
+            self.retry_at = Instant::now() + delay.clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
+        }
+        Ok(true)
+    }
+}
+
+impl Service {
+    /// Waits until this node has every file of a state that another node can supply.
+    ///
+    /// # Errors
+    /// That takes too long.
+    pub(in crate::actions) async fn await_files(&self, state: &State) -> Result<(), ServiceError> {
+        let (cluster, deadline) = (&self.parts.cluster, Instant::now() + BACKUP_TIMEOUT);
+        let store = cluster.files();
+        store.rescan().await.map_err(ServiceError::internal)?;
+        let mut missing = state.files.hashes();
+        missing.retain(|hash| !store.has(hash));
+        if !missing.is_empty() {
+            let inventory = cluster.file_inventory(&state.files).await;
+            missing.retain(|hash| !inventory.is_unavailable(hash));
+        }
+        loop {
+            missing.retain(|hash| !store.has(hash));
+            if missing.is_empty() {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                return Err(ServiceError::NotNow(format!(
+                    "This node has yet to fetch {} uploaded files. Make the backup at another node, or try again later",
+                    missing.len()
+                )));
+            }
+            sleep(INTERVAL).await;
+        }
+    }
+}

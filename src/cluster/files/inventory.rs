@@ -1,0 +1,163 @@
+//! Finds out which members store which files.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use tokio::time::timeout;
+use tonic::transport::Channel;
+use tonic::{Code, Status};
+
+use super::bulk_client;
+use crate::cluster::OpenraftGroup;
+use crate::cluster::raft_group::{GroupMember, RaftClient, RaftMember};
+use crate::cluster::rpc::client::within;
+use crate::raft::{FileStore, NodeId};
+use crate::state::files::{FileHash, Files};
+use crate::wire::files::files_client::FilesClient;
+use crate::wire::files::{InventoryRequest, InventoryResponse, ReadRequest};
+
+/// How many hashes one request carries: 1 MiB.
+const PAGE_SIZE: usize = 32 * 1024;
+const HASH_BYTES: usize = 32;
+/// The timeout of one request, including a new connection.
+const RPC_TIMEOUT: Duration = Duration::from_secs(4);
+/// The time that one node has for all of its requests. A forwarded removal waits 15 seconds.
+const NODE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How many probes are in flight to a node that lacks the `Inventory` call.
+const CONCURRENT_PROBES: usize = 128;
+
+/// The copies of all files at one moment.
+#[derive(Clone, Debug, Default)]
+pub struct Inventory {
+    /// Sorted. Uploads with the same content share one hash.
+    pub(super) hashes: Vec<FileHash>,
+    /// For each member that answered, whether it stores each of the hashes.
+    pub(super) stored: BTreeMap<NodeId, Vec<bool>>,
+}
+
+impl Inventory {
+    /// Asks all members, including this node. A member that does not answer is left out.
+    pub async fn collect(group: &OpenraftGroup, files: &Files) -> Self {
+        let hashes: Vec<FileHash> = files.hashes().into_iter().collect();
+        let members = group.members();
+        let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
+        let answers = join_all(ids.iter().map(|id| query(group, *id, &hashes))).await;
+        let answers = ids.into_iter().zip(answers);
+        let stored = answers.filter_map(|(id, stored)| Some((id, stored?)));
+        Self {
+            stored: stored.collect(),
+            hashes,
+        }
+    }
+
+    pub fn has_answered(&self, node: NodeId) -> bool {
+        self.stored.contains_key(&node)
+    }
+
+    /// Whether a node is known to store the file at this position of `hashes`.
+    pub(super) fn stores(&self, node: NodeId, file: usize) -> bool {
+        let stored = self.stored.get(&node).and_then(|stored| stored.get(file));
+        stored.is_some_and(|stored| *stored)
+    }
+
+    pub(super) fn has_any_copy(&self, file: usize) -> bool {
+        self.stored.keys().any(|node| self.stores(*node, file))
+    }
+
+    pub(super) fn is_on_majority(&self, voters: &[NodeId], file: usize) -> bool {
+        let copies = voters.iter().filter(|voter| self.stores(**voter, file));
+        copies.count() > voters.len() / 2
+    }
+
+    /// Whether no reachable node stores this file.
+    pub fn is_unavailable(&self, hash: &FileHash) -> bool {
+        let file = self.hashes.binary_search(hash);
+        file.is_ok_and(|file| !self.has_any_copy(file))
+    }
+
+    /// How many files are on fewer than a majority of the voters. A voter that did not answer is
+    /// assumed to have its copies, because its outage is reported on its own.
+    pub fn under_replicated(&self, members: &[GroupMember]) -> usize {
+        let voters = members.iter().filter(|member| member.voter);
+        let voters: Vec<NodeId> = voters.map(|member| member.id).collect();
+        let is_short = |file: &usize| {
+            let may_store = |id: &&NodeId| !self.has_answered(**id) || self.stores(**id, *file);
+            voters.iter().filter(may_store).count() <= voters.len() / 2
+        };
+        (0..self.hashes.len()).filter(is_short).count()
+    }
+}
+
+async fn query(group: &OpenraftGroup, node: NodeId, hashes: &[FileHash]) -> Option<Vec<bool>> {
+    if node == group.me() {
+        let store = group.node().files();
+        store.rescan().await.ok()?;
+        return Some(hashes.iter().map(|hash| store.has(hash)).collect());
+    }
+    let client = bulk_client(group, node).ok()?;
+    let stored = timeout(NODE_TIMEOUT, query_peer(client, hashes)).await;
+    let stored = stored.ok()?.inspect_err(|status| {
+        tracing::debug!(node, %status, "a node did not report its uploaded files");
+    });
+    stored.ok().filter(|stored| stored.len() == hashes.len())
+}
+
+async fn query_peer(
+    mut client: FilesClient<Channel>,
+    hashes: &[FileHash],
+) -> Result<Vec<bool>, Status> {
+    let mut stored = Vec::with_capacity(hashes.len());
+    for page in hashes.chunks(PAGE_SIZE) {
+        let bytes: Vec<u8> = page.iter().flat_map(|hash| hash.0).collect();
+        let request = InventoryRequest {
+            hashes: bytes.into(),
+            rescan: stored.is_empty(),
+        };
+        match within(RPC_TIMEOUT, client.inventory(request)).await {
+            Ok(response) => stored.extend(response.stored),
+            Err(status) if status.code() == Code::Unimplemented => {
+                let probes = stream::iter(hashes.to_vec());
+                let probes = probes.map(move |hash| probe(client.clone(), hash));
+                return probes.buffered(CONCURRENT_PROBES).try_collect().await;
+            }
+            Err(status) => return Err(status),
+        }
+    }
+    Ok(stored)
+}
+
+/// Asks a node of a release before store format 3 for an empty range of a file.
+async fn probe(mut client: FilesClient<Channel>, hash: FileHash) -> Result<bool, Status> {
+    let request = ReadRequest {
+        name: hash.to_string(),
+        from: 0,
+        length: 0,
+    };
+    match within(RPC_TIMEOUT, client.read(request)).await {
+        // Reading to the end avoids a stream reset for each file.
+        Ok(mut pieces) => pieces.message().await.map(|_| true),
+        Err(status) if status.code() == Code::NotFound => Ok(false),
+        Err(status) => Err(status),
+    }
+}
+
+/// Answers the `Inventory` call of another node.
+pub(super) async fn answer(
+    store: &FileStore,
+    request: &InventoryRequest,
+) -> Result<InventoryResponse, Status> {
+    let (hashes, rest) = request.hashes.as_chunks::<HASH_BYTES>();
+    if !rest.is_empty() {
+        return Err(Status::invalid_argument("expected hashes of 32 bytes"));
+    }
+    if request.rescan {
+        let failed = |error| Status::internal(format!("cannot list the files: {error}"));
+        store.rescan().await.map_err(failed)?;
+    }
+    let stored = hashes.iter().map(|hash| store.has(&FileHash(*hash)));
+    Ok(InventoryResponse {
+        stored: stored.collect(),
+    })
+}
