@@ -40,7 +40,7 @@ def start(nodes, size=3, config=LISTENER + STABLE, **more):
 def join(nodes, seed, config=LISTENER + STABLE):
     """Starts one more node, and waits until it votes."""
     (port,) = free_ports(1)
-    seeds = ",".join(address(node) for node in nodes if node.process.poll() is None)
+    seeds = ",".join(address(node) for node in nodes[-3:])
     new = Node(config, options=["--cluster-listen", f"127.0.0.1:{port}", "--cluster-seeds", seeds, "--cluster-bootstrap-expect", "3"])
     nodes.append(new.serving())
     eventually(lambda: node_id(new) in seed.voters(), "the vote of the new node")
@@ -153,8 +153,8 @@ def test_a_dead_node_can_be_removed_when_its_files_are_lost_for_good(nodes, way_
     if way_out == "force":
         eventually(lambda: "1 uploaded file is on no reachable node" in hearth(asked, "cluster", "status").stdout, "the loss in the status")
         assert hearth(asked, "cluster", "status").returncode == UNHEALTHY
-        assert sum(metric(node, "hearth_files_under_replicated") for node in cluster[:2]) == 1
-        assert metric(asked, "hearth_files_missing") == 1
+        eventually(lambda: sum(metric(node, "hearth_files_under_replicated") for node in cluster[:2]) == 1, "the leader's count")
+        eventually(lambda: metric(asked, "hearth_files_missing") == 1, "the node's count")
         assert hearth(asked, "file", "delete", number, "--yes").returncode == 0
     eventually(lambda: hearth(asked, "cluster", "status").returncode == 0, "a healthy cluster")
 

@@ -287,6 +287,9 @@ pub struct RemoveRequest {
     pub node: u64,
     #[prost(bool, tag = "2")]
     pub forwarded: bool,
+    /// Remove the node even if that leaves uploaded files on too few nodes.
+    #[prost(bool, tag = "3")]
+    pub force: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct RemoveResponse {

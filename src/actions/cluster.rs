@@ -44,19 +44,28 @@ impl Service {
         Ok(leader)
     }
 
-    /// Removes a node from the cluster for good.
+    /// Removes a node from the cluster for good. Without `force`, a removal that would leave uploaded
+    /// files on too few nodes is refused.
     ///
     /// # Errors
     /// [`Invalid::Cluster`] if there is no such node, or it leads. [`ServiceError::NotNow`], also
     /// if the other nodes could not go on without it.
-    pub async fn remove_node(&self, caller: &Caller, node: NodeId) -> Result<(), ServiceError> {
-        let what = format!("removed node {node} from the cluster");
+    pub async fn remove_node(
+        &self,
+        caller: &Caller,
+        node: NodeId,
+        force: bool,
+    ) -> Result<(), ServiceError> {
+        let mut what = format!("removed node {node} from the cluster");
+        if force {
+            what.push_str(" without checking the uploaded files");
+        }
         // A node that was removed cannot write any more.
         if self.parts.cluster.group().node().identity().node_id == node {
             self.note(caller, what).await?;
-            return Ok(self.parts.cluster.remove_node(node, false).await?);
+            return Ok(self.parts.cluster.remove_node(node, force, false).await?);
         }
-        self.parts.cluster.remove_node(node, false).await?;
+        self.parts.cluster.remove_node(node, force, false).await?;
         self.note(caller, what).await
     }
 

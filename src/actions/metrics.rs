@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use crate::base::clock::{self, Timestamp};
 use crate::state::State;
@@ -84,6 +85,21 @@ impl Service {
         page.number("hearth_rooms", state.rooms.len());
         page.number("hearth_files", state.files.len());
         page.count("hearth_files_bytes", &[], state.files.bytes());
+        let cluster = &self.parts.cluster;
+        let gauges = cluster.file_gauges();
+        page.number(
+            "hearth_files_missing",
+            gauges.missing.load(Ordering::Relaxed),
+        );
+        page.number(
+            "hearth_files_under_replicated",
+            gauges.under_replicated.load(Ordering::Relaxed),
+        );
+        page.count(
+            "hearth_files_corrupt_total",
+            &[],
+            cluster.files().corrupt_copies(),
+        );
         page.number("hearth_sessions", state.sessions.len());
         page.number("hearth_node_sessions", state.sessions.len_on(me));
     }

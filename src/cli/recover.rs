@@ -43,7 +43,7 @@ impl Recover {
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
         say(&format!(
-            "node {me} is the whole of the cluster {cluster} now: start it as before; once it serves, the others join it with empty data directories\n"
+            "node {me} is the whole of the cluster {cluster} now: start it as before; once it serves, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
         ))
     }
 

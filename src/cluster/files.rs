@@ -8,6 +8,7 @@ mod guard;
 mod inventory;
 
 use std::io;
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -50,7 +51,20 @@ const VERIFIED_BYTES_PER_S: u64 = 10 * 1024 * 1024;
 /// The bytes of a file.
 pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 
+/// What the background workers last found.
+#[derive(Debug, Default)]
+pub struct FileGauges {
+    /// Files that this node lacks.
+    pub missing: AtomicUsize,
+    /// Files on fewer than a majority of the voters. Only the leader counts them.
+    pub under_replicated: AtomicUsize,
+}
+
 impl Cluster {
+    pub fn file_gauges(&self) -> &FileGauges {
+        &self.file_gauges
+    }
+
     /// The files on the disk of this node.
     pub fn files(&self) -> &FileStore {
         self.group.node().files()

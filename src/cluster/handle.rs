@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use tonic::Code;
 use uuid::Uuid;
 
-use super::files::{Change, FileGuard};
+use super::files::{Change, FileGauges, FileGuard};
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
 use super::liveness::heartbeat::HeartbeatSender;
@@ -55,6 +55,7 @@ pub struct Cluster {
     pub(super) relay: Relay,
     pub(super) uploads: Uploads,
     file_guard: FileGuard,
+    pub(super) file_gauges: Arc<FileGauges>,
     pub(super) suspicion: Suspicion,
     pub(super) quotas: Quotas,
     incarnation: watch::Sender<Option<u64>>,
@@ -96,6 +97,7 @@ impl Cluster {
             heartbeats,
             admin,
             own,
+            file_gauges: Arc::default(),
             relay: Relay::default(),
             uploads: Uploads::default(),
             suspicion: Suspicion::default(),
@@ -259,14 +261,25 @@ impl Cluster {
             .map_or(Ok(answer.to), |why| Err(AdminError::Refused(why)))
     }
 
-    /// Removes a node from the cluster for good. Any node passes this on to the leader.
-    pub async fn remove_node(&self, node: NodeId, forwarded: bool) -> Result<(), AdminError> {
+    /// Removes a node from the cluster for good. Any node passes this on to the leader. With `force`
+    /// it does so even if that leaves uploaded files on too few nodes.
+    pub async fn remove_node(
+        &self,
+        node: NodeId,
+        force: bool,
+        forwarded: bool,
+    ) -> Result<(), AdminError> {
         let Some(leader) = self.elsewhere(forwarded)? else {
             let removal = self.admin.remove_node(node);
-            return self.file_guard.run(Change::removal(node), removal).await;
+            return match force {
+                true => removal.await,
+                false => self.file_guard.run(Change::removal(node), removal).await,
+            };
         };
         // A leader of a release before store format 3 does not check the files itself.
-        self.file_guard.check(Change::removal(node)).await?;
+        if !force {
+            self.file_guard.check(Change::removal(node)).await?;
+        }
         let (calls, at) = self.way(leader)?;
         let answer = calls
             .remove(
@@ -275,6 +288,7 @@ impl Cluster {
                 RemoveRequest {
                     node,
                     forwarded: true,
+                    force,
                 },
             )
             .await;

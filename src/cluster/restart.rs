@@ -3,8 +3,15 @@
 //! The console and the command line ask the same rule: following two of them would take two nodes
 //! down.
 
+use crate::telemetry::health::{Check, Severity};
+
 /// A node that is further behind, in log entries, has not caught up.
 pub const BEHIND_MAX: u64 = 1000;
+
+/// Whether a health finding says that uploaded files are still being replicated.
+pub fn awaits_files(check: &str, severity: &str) -> bool {
+    check == Check::FileReplication.name() && severity == Severity::Degraded.name()
+}
 
 /// What the rule must know of a node.
 #[derive(Clone, Debug)]
@@ -17,6 +24,8 @@ pub struct Candidate {
     pub draining: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
+    /// Whether it reports uploaded files that still have to be replicated.
+    pub awaits_files: bool,
 }
 
 /// Why no node can be restarted now.
@@ -58,6 +67,8 @@ impl Candidate {
             Some("is about to stop")
         } else if self.lag > BEHIND_MAX {
             Some("has not caught up")
+        } else if self.awaits_files {
+            Some("reports uploaded files that are not replicated yet")
         } else {
             None
         }
@@ -75,6 +86,7 @@ mod tests {
             answers: true,
             draining: false,
             lag: 0,
+            awaits_files: false,
         };
         [2, 1, 3].map(node).to_vec()
     }
@@ -88,7 +100,8 @@ mod tests {
 
     #[test]
     fn no_node_is_next_while_another_is_missing() {
-        let changes: [fn(&mut Candidate); 4] = [
+        let changes: [fn(&mut Candidate); 5] = [
+            |node| node.awaits_files = true,
             |node| node.place = None,
             |node| node.answers = false,
             |node| node.draining = true,

@@ -267,9 +267,9 @@ impl Calls for ClusterService {
 
     async fn remove(&self, request: Request<RemoveRequest>) -> Done<RemoveResponse> {
         let (cluster, _) = self.for_member(&request)?;
-        let node = request.into_inner().node;
+        let RemoveRequest { node, force, .. } = request.into_inner();
         Ok(Response::new(RemoveResponse {
-            refused: told(cluster.remove_node(node, true).await)?.err(),
+            refused: told(cluster.remove_node(node, force, true).await)?.err(),
         }))
     }
 }

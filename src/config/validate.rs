@@ -39,6 +39,7 @@ impl Config {
             ("xmpp.stanzas_per_s", self.xmpp.stanzas_per_s, COUNT_OR_NONE),
             ("xmpp.bytes_per_s", self.xmpp.bytes_per_s, 0..=*BYTES.end()),
             ("xmpp.workers", wide(self.xmpp.workers), THREADS),
+            ("files.scrub_interval_s", self.files.scrub_interval_s, SECONDS),
             ("limits.body_bytes", wide(limits.body_bytes), BYTES),
             ("limits.bulk_body_bytes", wide(limits.bulk_body_bytes), BYTES),
             ("limits.depth", wide(limits.depth), DEPTH),

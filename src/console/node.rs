@@ -181,7 +181,7 @@ pub async fn act(call: &Call) -> Result<Done> {
             )));
         }
         "remove" => {
-            service.remove_node(&caller, id).await?;
+            service.remove_node(&caller, id, false).await?;
             Done::said("cluster", format!("{named} is no longer in the cluster."))
         }
         _ => return Err(Fault::unknown_form()),

@@ -86,6 +86,11 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
         answers: member.report.is_some(),
         draining: member.report.as_ref().is_some_and(|own| own.draining),
         lag: member.report.as_ref().map_or(0, |own| own.lag),
+        awaits_files: member
+            .report
+            .iter()
+            .flat_map(|own| &own.findings)
+            .any(|finding| restart::awaits_files(&finding.check, finding.severity.name())),
     };
     let candidates: Vec<Candidate> = members.iter().map(candidate).collect();
     match restart::next(&candidates, overview.leader.is_some()) {

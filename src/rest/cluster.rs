@@ -52,7 +52,8 @@ pub async fn undrain(call: Call) -> Result<Answer> {
 /// `DELETE /hearth/v1/cluster/nodes/{id}`
 pub async fn remove(call: Call) -> Result<Answer> {
     let id = number(&call, call.param(0))?;
-    call.service.remove_node(&call.caller, id).await?;
+    let force = call.query.flag("force");
+    call.service.remove_node(&call.caller, id, force).await?;
     Ok(Answer::Empty(StatusCode::OK))
 }
 

@@ -3,14 +3,18 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
 use crate::actions::{Service, ServiceError};
+use crate::base::clock::Timestamp;
+use crate::base::worker::{Next, RunResult, Task};
 use crate::cluster::{Cluster, FetchError};
 use crate::state::State;
 use crate::state::files::{File, FileHash, Files};
+use crate::telemetry::health::{Check, Severity};
 
 /// How often the state is checked for new files.
 pub(super) const INTERVAL: Duration = Duration::from_millis(250);
@@ -21,11 +25,14 @@ const BATCH_BYTES: u64 = 1024 * 1024 * 1024;
 const MIN_RETRY_DELAY: Duration = Duration::from_secs(3);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(120);
 const RETRY_DELAY_PER_FILE: Duration = Duration::from_millis(5);
+/// A missing file that was uploaded more recently is still on its way, and is not reported.
+const UPLOAD_GRACE: Duration = Duration::from_secs(3);
 /// How long a backup waits for files that this node is still fetching.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The state of the replication between runs.
 pub(super) struct Replicator {
+    service: Arc<Service>,
     cluster: Cluster,
     /// All files up to this number were stored when the store had reported `seen_losses`.
     complete_up_to: u64,
@@ -36,10 +43,24 @@ pub(super) struct Replicator {
     retry_at: Instant,
 }
 
+impl Task for Replicator {
+    async fn run(&mut self) -> RunResult {
+        let state = self.service.local();
+        let missing = self.missing(&state.files);
+        drop(state);
+        self.report(&missing);
+        Ok(match self.fetch(missing).await? {
+            true => Next::After(Duration::ZERO),
+            false => Next::Idle,
+        })
+    }
+}
+
 impl Replicator {
-    pub(super) fn new(cluster: Cluster) -> Self {
+    pub(super) fn new(service: Arc<Service>) -> Self {
         Self {
-            cluster,
+            cluster: service.parts.cluster.clone(),
+            service,
             complete_up_to: 0,
             seen_losses: 0,
             failed: HashMap::new(),
@@ -50,7 +71,7 @@ impl Replicator {
 
     /// The files that this node lacks, newest first, one for each hash. On a node that has
     /// everything this looks only at the files that were added since the last call.
-    pub(super) fn missing(&mut self, files: &Files) -> Vec<Arc<File>> {
+    fn missing(&mut self, files: &Files) -> Vec<Arc<File>> {
         let store = self.cluster.files();
         let losses = store.losses();
         if std::mem::replace(&mut self.seen_losses, losses) != losses {
@@ -74,8 +95,54 @@ impl Replicator {
         missing
     }
 
+    /// Updates the health check and the gauge. Only [`Severity::Degraded`] holds back a rolling
+    /// restart, because waiting does not bring back files that are lost.
+    fn report(&self, missing: &[Arc<File>]) {
+        let (store, gauges) = (self.cluster.files(), self.cluster.file_gauges());
+        let overdue = Timestamp::now().earlier(UPLOAD_GRACE);
+        let (mut pending, mut unavailable, mut unstored, mut local_error) = (0, 0, 0, None);
+        for file in missing {
+            match self.failed.get(&file.hash) {
+                Some(FetchError::Unavailable) => unavailable += 1,
+                Some(FetchError::Local(error)) => {
+                    unstored += 1;
+                    local_error = Some(error);
+                }
+                None if file.uploaded > overdue || store.is_coming(&file.hash) => {}
+                None => pending += 1,
+            }
+        }
+        let total = pending + unavailable + unstored;
+        gauges.missing.store(total, Ordering::Relaxed);
+        let under_replicated = gauges.under_replicated.load(Ordering::Relaxed);
+        let files_are = |count: usize| match count {
+            1 => "1 uploaded file is".to_owned(),
+            _ => format!("{count} uploaded files are"),
+        };
+        let (severity, message) = if pending > 0 {
+            let message = format!("{} still being fetched", files_are(pending));
+            (Severity::Degraded, message)
+        } else if unavailable > 0 {
+            let files = files_are(unavailable);
+            let advice = "see `hearth file list --unavailable`";
+            let message = format!("{files} on no reachable node; {advice}");
+            (Severity::Critical, message)
+        } else if under_replicated > 0 {
+            let files = files_are(under_replicated);
+            let message = format!("{files} on fewer than a majority of the voters");
+            (Severity::Degraded, message)
+        } else if let Some(error) = local_error {
+            let message = format!("{} not stored on this node: {error}", files_are(unstored));
+            (Severity::Warning, message)
+        } else {
+            return self.service.findings().clear(Check::FileReplication);
+        };
+        let findings = self.service.findings();
+        findings.report(Check::FileReplication, severity, message);
+    }
+
     /// Fetches the next batch of the missing files. Returns false if none was due.
-    pub(super) async fn fetch(&mut self, missing: Vec<Arc<File>>) -> std::io::Result<bool> {
+    async fn fetch(&mut self, missing: Vec<Arc<File>>) -> std::io::Result<bool> {
         let store = self.cluster.files().clone();
         if !self.postponed.is_empty() && Instant::now() >= self.retry_at {
             self.postponed.clear();

@@ -90,12 +90,20 @@ fn choose(overview: &Value, before: Option<i64>) -> Choice {
     if !nodes.iter().any(is_due) {
         return Choice::AllDone;
     }
+    let findings = overview["health"]["findings"].as_array();
+    let awaits_files = |node: &Value| {
+        findings.into_iter().flatten().any(|finding| {
+            let text = |name: &str| finding[name].as_str().unwrap_or_default();
+            finding["node"] == node["id"] && restart::awaits_files(text("check"), text("severity"))
+        })
+    };
     let candidate = |node: &Value| Candidate {
         place: node["place"].as_u64().filter(|_| node["up"] == true),
         voter: node["voter"] == true,
         answers: node["reachable"] == true,
         draining: node["draining"] == true,
         lag: node["lag"].as_u64().unwrap_or(0),
+        awaits_files: awaits_files(node),
     };
     let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
     match restart::next(&candidates, !overview["leader"].is_null()) {
@@ -138,6 +146,16 @@ mod tests {
         assert_eq!(id(None), Some(2));
         assert_eq!(id(Some(1500)), Some(2));
         assert_eq!(choose(&cluster(), Some(500)), Choice::AllDone);
+    }
+
+    #[test]
+    fn files_that_are_being_replicated_hold_back_a_restart_but_lost_ones_do_not() {
+        for (severity, waits) in [("degraded", true), ("critical", false)] {
+            let mut cluster = cluster();
+            let finding = json!({ "check": "file_replication", "severity": severity, "node": 3 });
+            cluster["health"] = json!({ "findings": [finding] });
+            assert_eq!(matches!(choose(&cluster, None), Choice::NotNow(_)), waits);
+        }
     }
 
     #[test]

@@ -41,6 +41,9 @@ impl Inventory {
     /// Asks all members, including this node. A member that does not answer is left out.
     pub async fn collect(group: &OpenraftGroup, files: &Files) -> Self {
         let hashes: Vec<FileHash> = files.hashes().into_iter().collect();
+        if hashes.is_empty() {
+            return Self::default();
+        }
         let members = group.members();
         let ids: Vec<NodeId> = members.iter().map(|member| member.id).collect();
         let answers = join_all(ids.iter().map(|id| query(group, *id, &hashes))).await;

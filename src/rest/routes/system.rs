@@ -501,6 +501,10 @@ pub static OWN_ROUTES: &[Route] = &[
             "Take a node out of the cluster for good",
             handler!(cluster::remove),
         )
+        .query(&[boolean(
+            "force",
+            "Remove it even if uploaded files are left on too few nodes",
+        )])
         .never_tried()],
     },
     Route {
