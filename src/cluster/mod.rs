@@ -41,7 +41,7 @@ pub mod verdict;
 
 pub use client::propose::Proposer;
 pub use client::read::Reads;
-pub use files::{FetchError, FileGauges, FileService, Pieces};
+pub use files::{FetchError, FileService, Pieces};
 pub use gauges::Gauges;
 pub use handle::Cluster;
 pub use liveness::lease::MajorityLease;

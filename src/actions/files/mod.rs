@@ -27,7 +27,7 @@ use super::properties::{given, is_true, number};
 use super::{AuditText, Caller, Service, ServiceError};
 
 pub use slots::{NoSlot, Slot};
-pub use upkeep::{keep_up, start_workers};
+pub use upkeep::keep_up;
 pub use upload::{NotTaken, Uploads};
 
 /// Property: whether clients are offered the service.
