@@ -104,7 +104,7 @@ def test_an_operator_goes_on_at_another_node_when_one_dies(browser, nodes):
     asyncio.run(connected())
     first.kill()
     browser.open(f"{second.url}/console/")
-    browser.wait("return document.body.innerText.includes('does not answer')")
+    browser.wait("return document.body.innerText.includes('is unreachable')")
     browser.open(f"{second.url}/console/user?name=bob")
     browser.click("form[action=user] button")
     browser.wait("return document.body.innerText.includes('bob is locked')")

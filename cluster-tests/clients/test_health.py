@@ -17,7 +17,6 @@ from slapd import OPEN
 from test_console import log_in
 from test_directory import company, person, renew, use
 from test_webhooks import Receiver, allowing
-from test_xmpp_failover import leader
 from web_browser import WebBrowser
 
 LEVELS = {None: 0, "warning": 1, "degraded": 2, "critical": 3}
@@ -51,6 +50,10 @@ def finding(node, check: str) -> dict:
 def metric(node, series: str) -> float:
     page = requests.get(f"{node.url}/metrics", timeout=PATIENCE).text
     return float(re.search(rf"^{re.escape(series)} (\S+)$", page, re.MULTILINE)[1])
+
+
+def leader(nodes):
+    return eventually(lambda: next((node for node in nodes if metric(node, "hearth_raft_is_leader")), None), "a leader")
 
 
 def expect(node, check: str, severity: str | None, words: str = ""):
@@ -149,6 +152,18 @@ def test_a_held_ldap_sync_is_a_warning(cleanup):
     assert renew(node)["people"] == 1
     use(node, {"ldap.searchFilter": "(uid=nobody)"})
     expect(node, "ldap_sync", "warning", "LDAP sync is held")
+
+
+def test_the_directory_check_finds_a_size_limit_that_would_fail_every_sync(cleanup, monkeypatch):
+    monkeypatch.setattr(directory, "DATABASE", directory.DATABASE.replace("overlay", "dbnosync\nsizelimit 1050\noverlay"))
+    slapd = directory.start()
+    cleanup.callback(slapd.stop)
+    slapd.modify(OPEN, "\n".join([company(OPEN), *(person(f"user{number}") for number in range(1100))]))
+    (node,) = started(cleanup, Node(f'[directory]\nca = "{slapd.certificate}"'))
+    # The root of a database has no limits, so this reads anonymously.
+    use(node, {key: value for key, value in reversed(slapd.settings(OPEN).items()) if not key.startswith("ldap.admin")})
+    last = node.api("POST", "/directory/check", own=True).json()["steps"][-1]
+    assert (last["step"], last["good"]) == ("people", False) and "limits" in last["says"], last
 
 
 def test_the_console_says_that_it_is_disconnected_and_reconnects(cleanup):

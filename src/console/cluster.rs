@@ -121,12 +121,12 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
 pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
-        None if member.place.is_none() => ("bad", "■", "is down"),
-        None => ("bad", "■", "does not answer"),
-        Some(own) if own.draining => ("warn", "▲", "is drained"),
-        Some(_) if is_leader => ("good", "●", "leads"),
-        Some(_) if member.voter => ("good", "●", "votes"),
-        Some(_) => ("quiet", "○", "learns"),
+        None if member.place.is_none() => ("bad", "■", "down"),
+        None => ("bad", "■", "unreachable"),
+        Some(own) if own.draining => ("warn", "▲", "drained"),
+        Some(_) if is_leader => ("good", "●", "leader"),
+        Some(_) if member.voter => ("good", "●", "voter"),
+        Some(_) => ("quiet", "○", "learner"),
     };
     html! { span class=(class) aria-hidden="true" { (sign) } " " (text) }
 }

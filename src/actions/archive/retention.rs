@@ -21,26 +21,40 @@ const DOUBT: Duration = Duration::from_millis(JUMP.unsigned_abs());
 pub fn start_retention(service: &Arc<Service>) {
     let began = Instant::now();
     let hourly = |name| Worker::leader_only(name).every(RETENTION_INTERVAL);
-    let now = move |service: &Service| service.earliest_time(began.elapsed());
     service.spawn_worker(hourly("archive-retention"), move |service| async move {
-        service.purge_archive(now(&service)).await?;
+        service
+            .purge_archive(service.retention_time(began).await?)
+            .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("file-retention"), move |service| async move {
-        service.expire_files(now(&service)).await?;
+        service
+            .expire_files(service.retention_time(began).await?)
+            .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("audit-retention"), move |service| async move {
-        service.expire_audit(now(&service)).await?;
+        service
+            .expire_audit(service.retention_time(began).await?)
+            .await?;
         Ok(Next::Idle)
     });
     service.spawn_worker(hourly("changes-retention"), move |service| async move {
-        service.expire_changes(now(&service)).await?;
+        service
+            .expire_changes(service.retention_time(began).await?)
+            .await?;
         Ok(Next::Idle)
     });
 }
 
 impl Service {
+    /// Waits until this node has applied all committed entries, since a new leader may not know the
+    /// current retention periods yet. Then returns the time by which ages are judged.
+    async fn retention_time(&self, began: Instant) -> Result<Timestamp, ServiceError> {
+        self.read().await?;
+        Ok(self.earliest_time(began.elapsed()))
+    }
+
     /// The time by which the age of things is judged.
     ///
     /// A clock may be ahead, so the time of the newest messages and how long this node has run say how

@@ -13,9 +13,7 @@ use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
 use crate::ldap::{Connection, LdapError, Security, Server};
 
-/// How many people and groups are looked at.
-const SEEN_MAX: usize = 1000;
-/// How many of them are named.
+/// How many users and groups are named. All are read, because a server's size limit shows only at the end.
 const NAMED_MAX: usize = 3;
 const VIA: &str = "directory check";
 
@@ -204,7 +202,8 @@ impl Service {
 async fn check_people(settings: &Settings, connection: &mut Connection, check: &mut Check) -> bool {
     const STEP: &str = "people";
     let filter = settings.everybody();
-    let (mut names, mut count, mut odd) = (Vec::new(), 0, Vec::new());
+    let (mut names, mut count) = (Vec::new(), 0_usize);
+    let (mut unusable, mut first_reason) = (0_usize, None);
     let (mut has_names, mut has_mail) = (false, false);
     for base in &settings.bases {
         let looked = async {
@@ -221,10 +220,10 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                             names.push(found.person.username.to_string());
                         }
                     }
-                    Err(why) => odd.push(why),
-                }
-                if count >= SEEN_MAX {
-                    break;
+                    Err(why) => {
+                        unusable += 1;
+                        first_reason.get_or_insert(why);
+                    }
                 }
             }
             Ok::<(), LdapError>(())
@@ -245,10 +244,9 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
         check.bad(STEP, says);
         return false;
     }
-    let more = if count >= SEEN_MAX { " or more" } else { "" };
-    let mut says = format!("{count}{more} found, such as {}", names.join(", "));
-    if let Some(first) = odd.first() {
-        says.push_str(&format!("; {} can have no account: {first}", odd.len()));
+    let mut says = format!("{count} found, such as {}", names.join(", "));
+    if let Some(first) = first_reason {
+        says.push_str(&format!("; {unusable} can have no account: {first}"));
     }
     let has_domains = names.iter().any(|name| name.contains("\\40"));
     for (is_odd, hint) in [
@@ -295,9 +293,6 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
                 }
                 let name = entry.text(&groups.name).filter(|_| names.len() < NAMED_MAX);
                 names.extend(name.map(str::to_owned));
-                if count >= SEEN_MAX {
-                    break;
-                }
             }
             Ok::<(), LdapError>(())
         };
