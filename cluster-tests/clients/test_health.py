@@ -36,7 +36,8 @@ def started(cleanup, *nodes):
 
 def hearth(node, *arguments) -> subprocess.CompletedProcess:
     command = [os.environ["HEARTH_BIN"], "cluster", *arguments, "--url", node.url]
-    return subprocess.run(command, env={**os.environ, "HEARTH_API_SECRET": SECRET}, capture_output=True, text=True, timeout=PATIENCE)
+    environment = {**os.environ, "HEARTH_API_SECRET": SECRET}
+    return subprocess.run(command, env=environment, check=False, capture_output=True, text=True, timeout=PATIENCE)
 
 
 def overview(node) -> dict:
