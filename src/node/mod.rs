@@ -16,7 +16,6 @@ use tokio::time::sleep;
 use crate::actions::health::Readiness;
 use crate::actions::{Dependencies, Hasher, Service, ServiceError, archive};
 use crate::actors::{Actors, FatalError, Views};
-use crate::base::jid::Domain;
 use crate::base::secrets::Secret;
 use crate::base::system;
 use crate::cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
@@ -30,15 +29,13 @@ use crate::rest::server::startup::StartupServer;
 use crate::xmpp::{self, CertificateError, ListenError, Listeners, Xmpp, XmppError};
 
 pub use bootstrap::Given;
+use bootstrap::domain;
 
 /// How often the log says what is waited for.
 const TELLING: Duration = Duration::from_secs(10);
 
 /// The socket for the command line, in the data directory.
 pub const SOCKET: &str = "hearth.sock";
-
-/// It is set last at the first start, so it shows that the data directory is complete.
-const DOMAIN: &str = "xmpp.domain";
 
 /// Each is one line for the user.
 #[derive(Debug, thiserror::Error)]
@@ -156,7 +153,7 @@ impl Node {
         if !founds {
             filled(&raft, &cluster, &views, config.cluster.advertised()).await?;
         }
-        let domain = domain(&config, views.load().properties.value(DOMAIN))?;
+        let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
         let parts = Dependencies {
             proposer: Proposer::new(members.clone(), views.clone()),
             reads: Reads::new(members, views),
@@ -177,7 +174,7 @@ impl Node {
                 .as_ref()
                 .map(|secret| Secret::new(secret.expose()))
         });
-        if founds && parts.reads.local().properties.value(DOMAIN).is_none() {
+        if founds && !domain::is_initialized(&parts.reads.local()) {
             cluster.group().lease().acquired().await;
             bootstrap::fill(&parts, given).await?;
         }
@@ -188,6 +185,8 @@ impl Node {
                 .map_err(|error| StartError::First(format!("{error:?}")))?;
         }
         let hearth = Arc::new(Service::new(parts)?);
+        crate::actions::properties::warn_about_invalid_values(&hearth.local());
+        tokio::spawn(domain::repair(Arc::downgrade(&hearth)));
         if let Some(secret) = access {
             restore_access::restore(&raft, &hearth, secret.as_ref()).await?;
         }
@@ -337,7 +336,7 @@ async fn filled(
     advertised: Option<String>,
 ) -> Result<(), StartError> {
     let (mut applied, advertised) = (0, advertised.unwrap_or_default());
-    while views.load().properties.value(DOMAIN).is_none() {
+    while !domain::is_initialized(&views.load()) {
         tokio::select! {
             why = raft.stopped() => return Err(StartError::First(why)),
             why = cluster.stopped() => return Err(StartError::Join(why)),
@@ -368,25 +367,6 @@ fn watch(hearth: &Service, node: raft::Node, actors: Weak<Actors>) {
                 }
             }
         });
-}
-
-/// The stored domain, else the configured one, else `localhost`. A flag cannot change a stored
-/// domain.
-fn domain(config: &Config, stored: Option<&str>) -> Result<Domain, StartError> {
-    let asked = config.domain.clone();
-    let different = |asked: &str, stored: &str| StartError::Domain {
-        stored: stored.to_owned(),
-        asked: asked.to_owned(),
-    };
-    match (stored.map(|text| (text, Domain::parse(text))), asked) {
-        (None, asked) => Ok(asked.unwrap_or_else(Domain::localhost)),
-        (Some((_, Ok(stored))), None) => Ok(stored),
-        (Some((_, Ok(stored))), Some(asked)) if stored == asked => Ok(stored),
-        (Some((text, _)), asked) => Err(different(
-            asked.as_ref().map_or("localhost", |asked| asked.as_str()),
-            text,
-        )),
-    }
 }
 
 fn host_name() -> String {
