@@ -200,7 +200,11 @@ async fn start<R: Replica>(
     let snapshot = deps.snapshots.newest();
     let snapshot = snapshot.and_then(|newest| newest.meta.last_log_id);
     let network = mode.network(&identity, deps.ledgers.clone(), peer_addresses.clone());
-    let settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
+    let mut settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
+    if matches!(mode, StartMode::Standalone) {
+        // It sends no heartbeats, but elects itself at the first tick, which this interval scales.
+        settings.heartbeat_interval = 200;
+    }
     let divergence = DivergenceGuard::new(dir, log.clone());
     tracker.report(&mut log).await.map_err(disk)?;
     let mut machine = StateMachine::new(deps.clone()).with_tracker(Arc::clone(&tracker));
@@ -295,7 +299,9 @@ async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::
 pub fn settings(cluster: &str) -> Result<Config, String> {
     let settings = Config {
         cluster_name: cluster.to_owned(),
-        heartbeat_interval: 200,
+        // openraft also uses this as the timeout of a heartbeat, so it has to cover a round trip
+        // between regions. Fast failover does not depend on it: followers ping the leader.
+        heartbeat_interval: 800,
         election_timeout_min: 1000,
         election_timeout_max: 2000,
         // For the whole transfer, with ledgers and installation. A node that dies is noticed by its
