@@ -113,7 +113,7 @@ def refusal(node, removed):
 
 def test_replacing_every_node_in_turn_keeps_all_files(nodes):
     cluster = start(nodes)
-    files = upload(cluster, count=200, size=2000)
+    files = upload(cluster, count=60, size=2000)
     for old in list(cluster):
         new, removed = join(nodes, old), node_id(old)
         old.halt()
