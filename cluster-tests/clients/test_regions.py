@@ -6,7 +6,9 @@ import socket
 import threading
 import time
 
-from conftest import create_user, eventually, start_cluster
+import requests
+
+from conftest import PATIENCE, SECRET, create_user, eventually, start_cluster
 from uploads import LISTENER, People, https, put
 
 
@@ -59,8 +61,8 @@ class DelayingNetwork:
                 target.sendall(data)
 
 
-def overview(node):
-    return node.api("GET", "/cluster", own=True).json()
+def is_leader(node):
+    return "\nhearth_raft_is_leader 1\n" in requests.get(node.url + "/metrics", headers={"Authorization": SECRET}, timeout=PATIENCE).text
 
 
 def is_ready(node):
@@ -79,7 +81,7 @@ def test_a_cluster_forms_serves_and_fails_over_at_a_round_trip_of_300_ms():
         url = put(nodes[1], People(), "ann", "far.jpg", picture)
         assert [https(node, "GET", url).data == picture for node in nodes] == [True] * 3
 
-        leader = eventually(lambda: next((node for node in nodes if overview(node)["role"] == "leader"), None), "a leader")
+        leader = eventually(lambda: next((node for node in nodes if is_leader(node)), None), "a leader")
         leader.process.kill()
         for number, node in enumerate(node for node in nodes if node is not leader):
             create_user(node, f"survivor{number}")
