@@ -3,6 +3,7 @@
 use crate::base::xml::is_allowed;
 use crate::cluster::Unavailable;
 use crate::state::Refusal;
+use crate::state::budget::OverBudget;
 use crate::telemetry::metrics::Bound;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -18,7 +19,10 @@ pub enum ServiceError {
     /// The cluster cannot do now what an operator asks for. The text says why.
     #[error("{0}")]
     NotNow(String),
-    /// The command is too large for one log entry.
+    /// The command costs more than one log entry may.
+    #[error(transparent)]
+    OverBudget(OverBudget),
+    /// An input is larger than its limit.
     #[error("the request is too large")]
     TooLarge,
     /// A queue of this node is full.
@@ -35,10 +39,17 @@ impl ServiceError {
     }
 }
 
+impl From<OverBudget> for ServiceError {
+    fn from(over: OverBudget) -> Self {
+        Bound::EntryBudget.hit();
+        Self::OverBudget(over)
+    }
+}
+
 impl From<Unavailable> for ServiceError {
     fn from(why: Unavailable) -> Self {
         match why {
-            Unavailable::TooLarge => return Self::TooLarge,
+            Unavailable::OverBudget(over) => return over.into(),
             Unavailable::TooOld(why) => return Self::NotNow(why),
             Unavailable::TooSlow => Bound::LogTime.hit(),
             _ => {}

@@ -8,6 +8,7 @@ use uuid::Uuid;
 use crate::base::jid::Jid;
 use crate::cluster::{Delivery, RelayError, Unavailable};
 use crate::raft::{LedgerReader, Space};
+use crate::state::budget::affordable_messages;
 use crate::state::messages::{Archived, Command as Message, NewMessage};
 use crate::state::sessions::{Announcement, Command as Session};
 use crate::state::{Command, encoding};
@@ -55,8 +56,17 @@ impl Service {
         self.act(caller, text, Command::Sessions(command)).await
     }
 
-    /// Brings messages of a session into the log, in their order. It is tried until the cluster has
-    /// done it.
+    /// Checks that a client's message fits into a log entry.
+    ///
+    /// # Errors
+    /// [`ServiceError::OverBudget`]
+    pub fn check_message(&self, from: &Jid, message: &NewMessage) -> Result<(), ServiceError> {
+        affordable_messages(from, std::slice::from_ref(message), &self.local())?;
+        Ok(())
+    }
+
+    /// Brings messages of a session into the log, in order and in as many entries as the budget requires.
+    /// It retries until the cluster has done it.
     ///
     /// # Errors
     /// They can never get there, or this node has stopped.
@@ -66,20 +76,26 @@ impl Service {
         serial: u64,
         messages: Vec<NewMessage>,
     ) -> Result<(), ServiceError> {
-        let command = Command::Messages(Message::Send {
-            from,
-            serial,
-            messages,
-            history: self.history_length(),
-        });
-        loop {
-            match self.act_repeatedly(command.clone()).await {
+        let mut rest = &messages[..];
+        while !rest.is_empty() {
+            let (next, later) = rest.split_at(affordable_messages(&from, rest, &self.local())?);
+            let command = Command::Messages(Message::Send {
+                from: from.clone(),
+                serial,
+                messages: next.to_vec(),
+                history: self.history_length(),
+            });
+            match self.act_repeatedly(command).await {
+                Ok(()) => rest = later,
+                // Somebody has joined since the estimate.
+                Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
                 Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
                     self.lease().acquired().await;
                 }
-                done => return done,
+                Err(error) => return Err(error),
             }
         }
+        Ok(())
     }
 
     /// Reads messages from the archive by their numbers. Those that are not there any more are left

@@ -6,8 +6,11 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crate::state::budget::{Budget, Cost};
 use crate::state::jobs::Request;
-use crate::state::{LogEntry, Outcome, Proposal, Reply, State, encoding::DecodeError};
+use crate::state::{
+    Command, LogEntry, Outcome, Proposal, Reply, State, cleanups, encoding::DecodeError, users,
+};
 
 use super::{Caller, Service, ServiceError};
 
@@ -122,13 +125,34 @@ impl Service {
         caller: &Caller,
         proposal: Proposal,
     ) -> Result<Outcome, ServiceError> {
+        let budget = Budget::ADMINISTRATIVE;
         if let Some(keeper) = &caller.keeper {
+            budget.check(Cost::of(&proposal, &self.local()))?;
             keeper.keep(proposal);
             return Ok(Ok(Reply::Done));
         }
-        match &caller.trial {
-            Some(trial) => trial.apply(proposal),
-            None => Ok(self.parts.proposer.propose(proposal).await?),
+        if let Some(trial) = &caller.trial {
+            budget.check(Cost::of(&proposal, &trial.state()))?;
+            return trial.apply(proposal);
         }
+        let deletes_user = matches!(proposal.command, Command::Users(users::Command::Delete(_)));
+        let outcome = self.parts.proposer.propose_within(budget, proposal).await?;
+        if deletes_user && let Err(error) = self.finish_cleanups().await {
+            tracing::debug!(%error, "the leader will remove the rest of a deleted user's data");
+        }
+        Ok(outcome)
+    }
+
+    /// Removes what deleted accounts have left behind, one log entry at a time. The node that deletes an
+    /// account does this before it answers, and the leader does it in case that node has died.
+    ///
+    /// # Errors
+    /// The cluster cannot answer.
+    pub async fn finish_cleanups(&self) -> Result<(), ServiceError> {
+        while let Some(account) = self.local().cleanups.next().cloned() {
+            let next = Command::Cleanups(cleanups::Command::Continue(account));
+            self.act_repeatedly(next).await?;
+        }
+        Ok(())
     }
 }

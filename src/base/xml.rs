@@ -33,6 +33,13 @@ pub fn escaped(text: &str, place: Place) -> String {
     out
 }
 
+/// The length of [`escaped`] text, without escaping it.
+pub fn escaped_len(text: &str, place: Place) -> usize {
+    let bytes = text.as_bytes();
+    let replaced = (0..bytes.len()).filter_map(|at| replacement(bytes[at], &bytes[at..], place));
+    replaced.fold(text.len(), |len, (width, new)| len + new.len() - width)
+}
+
 /// What to write for the character that begins with `byte`, and its width, if it cannot stand as it
 /// is. Readers turn white space in an attribute into spaces, so it is escaped, too.
 fn replacement(byte: u8, rest: &[u8], place: Place) -> Option<(usize, &'static str)> {

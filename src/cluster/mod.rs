@@ -68,8 +68,8 @@ pub enum Unavailable {
     TooSlow,
     #[error("this node has stopped: {0}")]
     Stopped(String),
-    #[error("the request is too large for the log")]
-    TooLarge,
+    #[error(transparent)]
+    OverBudget(crate::state::budget::OverBudget),
     /// Some nodes run a release that cannot do this. The text says what is missing.
     #[error("{0}")]
     TooOld(String),

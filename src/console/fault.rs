@@ -65,6 +65,7 @@ impl From<ServiceError> for Fault {
                 StatusCode::SERVICE_UNAVAILABLE,
                 format!("Not now: {why}. Try again."),
             ),
+            ServiceError::OverBudget(over) => Self::wrong(format!("Nothing was changed: {over}.")),
             ServiceError::TooLarge => Self::wrong("Nothing was changed: this is too much at once."),
             ServiceError::Overloaded => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,

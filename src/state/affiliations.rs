@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 use serde::{Deserialize, Serialize};
 
 use crate::base::groupjid;
@@ -82,8 +83,20 @@ pub struct Affiliations {
 /// longer used.
 impl PartialEq for Affiliations {
     fn eq(&self, other: &Self) -> bool {
-        self.granted.ptr_eq(&other.granted)
-            || self.nicks == other.nicks && self.in_order() == other.in_order()
+        // The diff skips what the maps share, so a usual change is found without sorting the lists.
+        let mut is_renumbered = false;
+        for difference in self.granted.diff(&other.granted) {
+            match difference {
+                DiffItem::Update {
+                    old: (_, old),
+                    new: (_, new),
+                } if (old.affiliation, &old.nick) == (new.affiliation, &new.nick) => {
+                    is_renumbered = true
+                }
+                _ => return false,
+            }
+        }
+        !is_renumbered || self.in_order() == other.in_order()
     }
 }
 

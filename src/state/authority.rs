@@ -150,9 +150,11 @@ fn scopes(command: &Command) -> Vec<Scope> {
             return [Area::Users, Area::Privacy].map(write).into();
         }
         Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
-        Command::Users(_) | Command::Vcards(_) | Command::Private(_) | Command::Files(_) => {
-            Area::Users
-        }
+        Command::Users(_)
+        | Command::Cleanups(_)
+        | Command::Vcards(_)
+        | Command::Private(_)
+        | Command::Files(_) => Area::Users,
         Command::Groups(_) => Area::Groups,
         Command::Rosters(_) | Command::Blocks(_) => Area::Rosters,
         Command::Services(_) | Command::Rooms(_) => Area::Rooms,

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::CollectionId::{
-    self, Audit, Blocks, Changes, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins, Messages,
-    Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
+    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins,
+    Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
 };
 use super::Mark;
 use super::audit::NewEntry;
@@ -28,6 +28,10 @@ use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     UserDeleted(Localpart),
+    /// Data of a deleted account is left for a later entry.
+    CleanupPending(Localpart),
+    /// The next slice of a deleted account's data is removed.
+    CleanupContinued(Localpart),
     UserRenamed {
         from: Localpart,
         to: Localpart,
@@ -209,6 +213,8 @@ impl Effect {
                 Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
                 Sessions, Logins, PubSub, Devices, Files, Keys,
             ],
+            Self::CleanupPending(_) => &[Cleanups],
+            Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
             Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys],
             Self::UserUnlocked(_) | Self::Entrusted { .. } => &[Keys],
             Self::Expelled(_) => &[Sessions, Logins],

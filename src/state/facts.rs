@@ -60,6 +60,8 @@ pub enum Question {
     IsAdminGroup(String),
     /// What new accounts are told.
     Welcome,
+    /// The deleted accounts that still have data.
+    PendingCleanups,
 }
 
 impl Question {
@@ -79,6 +81,7 @@ impl Question {
             Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) | Self::Welcome => {
                 CollectionId::Properties
             }
+            Self::PendingCleanups => CollectionId::Cleanups,
             Self::Key(_) => CollectionId::Keys,
             Self::TokenCounts(..) => CollectionId::Devices,
             Self::Content(item) => item.collection(),
@@ -102,6 +105,7 @@ pub enum Answer {
     Key(Option<Arc<Key>>),
     Content(Option<Vec<u8>>),
     Text(Option<String>),
+    Names(imbl::OrdSet<Localpart>),
     /// The question was for another collection.
     Unknown,
 }
@@ -216,6 +220,10 @@ impl Facts {
             Answer::Text(text) => text.as_deref(),
             _ => None,
         }
+    }
+
+    pub fn is_cleanup_pending(&self, account: &Localpart) -> bool {
+        matches!(self.get(&Question::PendingCleanups), Answer::Names(all) if all.contains(account))
     }
 
     pub fn is_up(&self, node: Uuid, incarnation: u64) -> bool {

@@ -38,6 +38,7 @@ macro_rules! collections {
             devices: Devices = 20,
             jobs: Jobs = 21,
             files: Files = 22,
+            cleanups: Cleanups = 23,
         }
     };
 }
@@ -46,6 +47,7 @@ pub(crate) use collections;
 pub mod audit;
 pub mod blocks;
 pub mod changes;
+pub mod cleanups;
 pub mod devices;
 pub mod files;
 pub mod groups;
@@ -69,6 +71,7 @@ pub mod webhooks;
 pub mod affiliations;
 mod authority;
 mod beginning;
+pub mod budget;
 mod collection;
 mod command;
 pub mod difference;

@@ -169,4 +169,7 @@ pub enum Refusal {
     #[error(transparent)]
     #[serde(serialize_with = "Since::<2>::variant")]
     File(#[from] files::Fault),
+    #[error("the data of the deleted user {0} is still being removed; try again in a few seconds")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    CleanupPending(String),
 }

@@ -20,9 +20,14 @@ use super::requests::Requests;
 use super::{
     Authority, CollectionId, Command, Context, Effect, Event, Facts, Ledger, LedgerPut, LogEntry,
     Outcome, Output, Precondition, Proposal, Question, Refusal, Reply, Report, RequestId, Step,
-    audit, ownership,
+    audit, cleanups, ownership,
 };
 use crate::base::jid::Domain;
+
+/// An entry starts no further line of a job once it has produced so many events, effects and changes,
+const BATCH_OUTPUTS_MAX: usize = 4_000;
+/// or so many bytes for the ledgers.
+const BATCH_BYTES_MAX: usize = 4 << 20;
 
 /// What came of one log entry.
 #[derive(Debug)]
@@ -62,6 +67,11 @@ pub struct Transaction {
     origin: Origin,
     /// The lines of a job that follow.
     batch: Option<Box<Batch>>,
+    /// How many events, effects and changes there were so far.
+    outputs: usize,
+    ledger_bytes: usize,
+    /// Whether a deleted account has data left, which the next line of a job must not see.
+    has_pending_cleanup: bool,
     applied: Applied,
 }
 
@@ -75,6 +85,7 @@ fn questions(
     let mut questions = command.questions();
     questions.extend(authority.questions(command, domain));
     questions.extend(ownership::questions(command));
+    questions.extend(cleanups::question(command));
     questions.extend(precondition.and_then(Precondition::question));
     questions.sort_unstable();
     questions.dedup();
@@ -121,6 +132,9 @@ impl Transaction {
             touches: Vec::new(),
             origin: Origin::default(),
             batch: None,
+            outputs: 0,
+            ledger_bytes: 0,
+            has_pending_cleanup: false,
             applied: Ok(Reply::Done).into(),
         })
     }
@@ -149,8 +163,8 @@ impl Transaction {
             return false;
         };
         let outcome = std::mem::replace(&mut self.applied.outcome, Ok(Reply::Done));
-        let Some(request) = batch.next(&outcome) else {
-            let progress = Box::new(batch.into_progress());
+        let Some(request) = batch.next(&outcome, self.has_room_for_line()) else {
+            let progress = Box::new(batch.into_progress(self.cx.format));
             let effect = Effect::JobWentOn(progress);
             self.effects.push_back((CollectionId::Jobs, effect));
             return true;
@@ -169,6 +183,12 @@ impl Transaction {
         self.audit = request.audit;
         self.batch = Some(batch);
         true
+    }
+
+    /// Before format 3, an entry executes all lines of its piece.
+    fn has_room_for_line(&self) -> bool {
+        let is_full = self.outputs >= BATCH_OUTPUTS_MAX || self.ledger_bytes >= BATCH_BYTES_MAX;
+        self.cx.format < 3 || !is_full && !self.has_pending_cleanup
     }
 
     /// Takes the last questions that one collection can answer together.
@@ -195,6 +215,7 @@ impl Transaction {
     fn allow(&self, command: &Command, facts: &Facts) -> Result<(), Refusal> {
         self.authority.check(command, facts, &self.cx)?;
         ownership::check(command, facts)?;
+        cleanups::check(command, facts)?;
         let precondition = self.precondition.as_ref();
         if precondition.is_none_or(|one| one.holds(facts)) {
             return Ok(());
@@ -250,12 +271,19 @@ impl Transaction {
                 entry.add_note(note);
             }
         }
+        self.outputs += output.events.len() + output.effects.len() + output.touched.len();
+        self.ledger_bytes += output
+            .ledger
+            .iter()
+            .map(|put| put.value.len())
+            .sum::<usize>();
         self.touches.extend(output.touched);
         self.batch = self.batch.take().or(output.batch);
         for effect in output.effects {
             if let Effect::UserRenamed { from, to } = &effect {
                 self.origin.renamed = Some((from.to_string(), to.to_string()));
             }
+            self.has_pending_cleanup |= matches!(effect, Effect::CleanupPending(_));
             let followers = effect.followers().iter();
             self.effects
                 .extend(followers.map(|collection| (*collection, effect.clone())));

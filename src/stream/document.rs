@@ -103,7 +103,13 @@ impl Element {
     /// # Errors
     /// As [`Element::parse`].
     pub fn stored(text: &str) -> Result<Self, StreamError> {
-        Self::parse(text.as_bytes(), &Limits::stored(text))
+        let element = Self::parse(text.as_bytes(), &Limits::stored(text))?;
+        // Escaping grows a text sixfold at most. Only prefixes can make it much longer.
+        let max = Limits::AFTER_LOGIN.stanza_bytes + 8 * text.len();
+        match text.contains("xmlns:") && element.written_len(max).is_none() {
+            true => Err(too_long()),
+            false => Ok(element),
+        }
     }
 }
 

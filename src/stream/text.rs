@@ -21,8 +21,23 @@ pub enum Transport {
 impl Element {
     /// Appends the element as it is sent on a stream.
     pub fn write(&self, transport: Transport, out: &mut String) {
+        self.write_up_to(usize::MAX, transport, out);
+    }
+
+    /// The size of the element as it is stored and sent, or `None` if that is more than `max`.
+    ///
+    /// It can be far more than what was received: special characters are escaped, and an element that
+    /// had a prefix declares its whole namespace.
+    pub fn written_len(&self, max: usize) -> Option<usize> {
+        let mut text = String::with_capacity(512);
+        self.write_up_to(max, Transport::Tcp, &mut text);
+        Some(text.len()).filter(|len| *len <= max)
+    }
+
+    fn write_up_to(&self, max: usize, transport: Transport, out: &mut String) {
         let mut writer = Writer {
             out,
+            max,
             declared: Vec::new(),
         };
         match transport {
@@ -150,6 +165,8 @@ impl StanzaText {
 
 struct Writer<'e, 'o> {
     out: &'o mut String,
+    /// Once `out` is longer, the remaining nodes are skipped.
+    max: usize,
     /// Prefixes and their namespaces, outermost first, as the elements around declare them.
     declared: Vec<(Cow<'e, str>, &'e str)>,
 }
@@ -207,6 +224,9 @@ impl<'e> Writer<'e, '_> {
 
     fn nodes(&mut self, nodes: &'e [Node], default: &str) {
         for node in nodes {
+            if self.out.len() > self.max {
+                return;
+            }
             match node {
                 Node::Element(child) => self.element(child, default),
                 Node::Text(text) => escape(self.out, text, Place::Text),

@@ -12,8 +12,8 @@ use tokio::time::timeout;
 use super::login::ChannelBinding;
 use super::pace::Pace;
 use super::stream::{
-    Element, Limits, Reader, Received, StanzaText, StreamCondition, StreamError, Transport,
-    websocket,
+    Element, Limits, Reader, Received, StanzaCondition, StanzaError, StanzaText, StreamCondition,
+    StreamError, Transport, websocket,
 };
 use super::tls::Acceptor;
 use super::wire::Wire;
@@ -100,6 +100,18 @@ impl Channel {
             reader.relax(limits);
         }
         self.limits = limits;
+    }
+
+    /// Applies the size limit and the byte rate to a stanza as it will be stored and sent.
+    pub fn check_size(&mut self, stanza: &Element) -> Result<(), StanzaError> {
+        let max = self.limits.stanza_bytes;
+        let len = stanza.written_len(max);
+        self.pace.count_written(len.unwrap_or(max));
+        len.map(drop).ok_or_else(|| {
+            StanzaError::new(StanzaCondition::PolicyViolation).with_text(format!(
+                "the stanza exceeds {max} bytes once its text is escaped and its namespace prefixes are expanded"
+            ))
+        })
     }
 
     /// The next thing that the client sends.

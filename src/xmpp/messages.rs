@@ -53,6 +53,20 @@ impl Session {
         self.send_directly(&stanza, to)
     }
 
+    /// Turns a message that no log entry can afford into an error for its sender.
+    pub fn within_budget(&self, fate: Fate) -> Fate {
+        let Fate::Logged(message) = &fate else {
+            return fate;
+        };
+        let Err(error) = self.service().check_message(&self.jid, message) else {
+            return fate;
+        };
+        let (from, to) = (self.jid.to_string(), message.to.to_string());
+        let text = StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document();
+        let stanza = Element::stored(&text).ok();
+        Fate::Done(stanza.and_then(|stanza| StanzaError::from(error).answer(&stanza)))
+    }
+
     /// Sends a message to those who are there now.
     fn send_directly(&self, stanza: &Element, addressee: Jid) -> Fate {
         let (state, to) = (self.service().local(), &addressee);

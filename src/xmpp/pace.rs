@@ -8,9 +8,13 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use crate::config::Xmpp;
+use crate::stream::Limits;
 
 /// A client may exceed its rate for so long.
 const BURST: Duration = Duration::from_secs(2);
+
+/// The largest stanza, and what was read behind it.
+const CREDIT_MAX: usize = 2 * Limits::AFTER_LOGIN.stanza_bytes;
 
 /// A leaky bucket (GCRA): each stanza and each byte costs time.
 #[derive(Clone, Copy, Debug)]
@@ -19,6 +23,8 @@ pub struct Pace {
     nanos_per_kib: u32,
     /// When everything that was received is paid for.
     paid: Instant,
+    /// Bytes that were paid for when they were received, and are not part of a stanza yet.
+    credit: usize,
 }
 
 impl Pace {
@@ -31,6 +37,7 @@ impl Pace {
             nanos_per_stanza: price(1_000_000_000, config.stanzas_per_s),
             nanos_per_kib: price(1_024_000_000_000, config.bytes_per_s),
             paid: Instant::now(),
+            credit: 0,
         }
     }
 
@@ -39,6 +46,20 @@ impl Pace {
     }
 
     pub fn count_bytes(&mut self, bytes: usize) {
+        self.credit = self.credit.saturating_add(bytes).min(CREDIT_MAX);
+        self.pay_bytes(bytes);
+    }
+
+    /// Charges for what a stanza has more as it is stored and sent than it had on arrival.
+    pub fn count_written(&mut self, bytes: usize) {
+        let unpaid = bytes.saturating_sub(self.credit);
+        self.credit = self.credit.saturating_sub(bytes);
+        if unpaid > 0 {
+            self.pay_bytes(unpaid);
+        }
+    }
+
+    fn pay_bytes(&mut self, bytes: usize) {
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         self.pay(bytes.saturating_mul(self.nanos_per_kib.into()) / 1024);
     }
@@ -82,6 +103,17 @@ mod tests {
         (0..100).for_each(|_| pace.count_stanza());
         let wait = pace.next().unwrap() - Instant::now();
         assert!(wait > Duration::from_secs(8) && wait <= Duration::from_secs(10));
+    }
+
+    #[test]
+    fn a_stanza_costs_its_size_as_written_and_is_not_charged_twice() {
+        let mut pace = pace(0, 1024);
+        pace.count_bytes(1024);
+        pace.count_written(1024);
+        assert_eq!(pace.next(), None);
+        pace.count_bytes(100);
+        pace.count_written(10 * 1024);
+        assert!(pace.next().unwrap() - Instant::now() > Duration::from_secs(6));
     }
 
     #[test]

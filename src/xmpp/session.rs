@@ -217,7 +217,11 @@ impl Session {
         self.keep_order(channel, progress, &stanza).await?;
         metrics::STANZAS_IN.add(1);
         let number = progress.received + 1;
-        let (fate, end) = self.carry_out(channel, stanza, number).await?;
+        let (fate, end) = match channel.check_size(&stanza) {
+            Ok(()) => self.carry_out(channel, stanza, number).await?,
+            Err(error) => (Some(Fate::Done(error.answer(&stanza))), None),
+        };
+        let fate = fate.map(|fate| self.within_budget(fate));
         // Otherwise the client sends it again, wherever the session goes on.
         if fate.is_some() {
             progress.received = number;

@@ -7,14 +7,12 @@ use bytes::Bytes;
 use crate::actors::Views;
 use crate::cluster::raft_group::{RaftCallError, RaftClient};
 use crate::cluster::{OpenraftGroup, Unavailable};
+use crate::state::budget::{Budget, Cost};
 use crate::state::encoding::DecodeError;
 use crate::state::{LogEntry, Outcome, Proposal, Reply};
 
 /// After that the caller gets an error and may retry.
 const PATIENCE: Duration = Duration::from_secs(20);
-
-/// The largest proposal in bytes.
-pub const LARGEST: usize = 32 * 1024 * 1024;
 
 /// Clones are handles to the same log.
 #[derive(Clone)]
@@ -29,12 +27,34 @@ impl<G: RaftClient> Proposer<G> {
         Self { group, views }
     }
 
-    /// Returns the outcome once this node has applied the proposal. Without an id, that is always
-    /// [`Reply::Done`].
+    /// [`Proposer::propose_within`] the budget of a client.
     ///
     /// # Errors
-    /// It is not known whether the proposal was applied. A retry must use the same id.
+    /// As there.
     pub async fn propose(&self, proposal: Proposal) -> Result<Outcome, Unavailable> {
+        self.propose_within(Budget::CLIENT, proposal).await
+    }
+
+    /// Returns the outcome once this node has applied the proposal. Without an id, that is always
+    /// [`Reply::Done`]. Every entry enters the log here, so none escapes the budget.
+    ///
+    /// # Errors
+    /// [`Unavailable::OverBudget`] and [`Unavailable::TooOld`] mean that nothing was proposed. After any
+    /// other error it is not known whether the proposal was applied, and a retry must use the same id.
+    pub async fn propose_within(
+        &self,
+        budget: Budget,
+        proposal: Proposal,
+    ) -> Result<Outcome, Unavailable> {
+        let cost = Cost::of(&proposal, &self.views.load());
+        if let Err(over) = budget.check(cost) {
+            // The retry of a request that has succeeded gets its outcome, whatever it would cost now.
+            let state = self.views.load();
+            let known = proposal
+                .id
+                .and_then(|id| state.requests.recall(id, proposal.fingerprint));
+            return known.ok_or(Unavailable::OverBudget(over));
+        }
         let (id, fingerprint) = (proposal.id, proposal.fingerprint);
         let payload = self.encode(proposal)?;
         let done = self.group.within(PATIENCE, self.carried_out(payload));
@@ -64,11 +84,7 @@ impl<G: RaftClient> Proposer<G> {
             DecodeError::Needs(_) => Unavailable::TooOld(error.to_string()),
             error => Unavailable::Stopped(error.to_string()),
         })?;
-        if payload.len() > LARGEST {
-            Err(Unavailable::TooLarge)
-        } else {
-            Ok(payload.into())
-        }
+        Ok(payload.into())
     }
 
     /// Retries until the proposal is in the log and applied here. The state remembers its id, so a

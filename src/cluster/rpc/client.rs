@@ -24,7 +24,7 @@ use crate::wire::cluster::{
 };
 use crate::wire::{Dialer, Name, NodeName};
 
-/// The longest message in bytes; see [`crate::cluster::client::propose::LARGEST`].
+/// The longest message in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
 pub const LONGEST_MESSAGE: usize = 64 * 1024 * 1024;
 /// The flow-control window of a connection for files, in bytes.
 const FILE_WINDOW: u32 = 1024 * 1024;

@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Numbers are big endian. A file without a trailer was cut short, and the digest covers every byte
-//! before it.
+//! before it. A record of more than 256 MiB continues in the following chunks; any other is within one.
 //!
 //! LZ4, because a snapshot should be written quickly, and because the compressor is small and pure
 //! Rust.
@@ -29,10 +29,12 @@ const TRAILER: u8 = 0;
 /// A chunk is written once it has this many bytes.
 const CHUNK_BYTES: usize = 256 * 1024;
 
-/// The largest head, record and chunk in bytes. A larger length is damage.
+/// A longer record is split between chunks. Releases before format 3 can neither write nor read one.
+const LARGEST_UNSPLIT: usize = if cfg!(test) { 4 << 20 } else { 256 << 20 };
+
+/// The largest head and chunk in bytes. A larger length is damage.
 const LARGEST_HEAD: usize = 1024 * 1024;
-const LARGEST_RECORD: usize = 256 * 1024 * 1024;
-const LARGEST_CHUNK: usize = LARGEST_RECORD + CHUNK_BYTES + 16;
+const LARGEST_CHUNK: usize = LARGEST_UNSPLIT + CHUNK_BYTES + 16;
 
 /// How much a snapshot file holds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -76,28 +78,27 @@ impl<W: Write> SnapshotWriter<W> {
     /// Adds a record.
     ///
     /// # Errors
-    /// The disk failed, or the record is too long.
+    /// The disk failed, or the record has 4 GiB, which the limits of the state rule out.
     pub fn push(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
-        if record.len() > LARGEST_RECORD {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidInput,
-                format!(
-                    "a record of {} bytes is too long for a snapshot",
-                    record.len()
-                ),
-            ));
-        }
         self.chunk.push(collection);
         self.chunk
             .extend_from_slice(&length(record.len())?.to_be_bytes());
-        self.chunk.extend_from_slice(record);
         self.counts.records += 1;
         self.counts.bytes += record.len() as u64;
-        if self.chunk.len() >= CHUNK_BYTES {
-            self.flush_chunk()
-        } else {
-            Ok(())
+        if record.len() > LARGEST_UNSPLIT {
+            return record
+                .chunks(CHUNK_BYTES)
+                .try_for_each(|part| self.append(part));
         }
+        self.append(record)
+    }
+
+    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.chunk.extend_from_slice(bytes);
+        if self.chunk.len() >= CHUNK_BYTES {
+            self.flush_chunk()?;
+        }
+        Ok(())
     }
 
     fn flush_chunk(&mut self) -> io::Result<()> {
@@ -194,7 +195,18 @@ impl<R: Read> SnapshotReader<R> {
             }
         }
         let [collection] = array(&mut self.chunk)?;
-        let record = block(&mut self.chunk, LARGEST_RECORD)?;
+        let length = u64::from(u32::from_be_bytes(array(&mut self.chunk)?));
+        let mut record = Vec::new();
+        loop {
+            let missing = length - record.len() as u64;
+            if (&mut self.chunk).take(missing).read_to_end(&mut record)? as u64 == missing {
+                break;
+            }
+            if self.input.array()? != [CHUNK] {
+                return Err(damaged("a snapshot ends within a record"));
+            }
+            self.next_chunk()?;
+        }
         self.counts.records += 1;
         self.counts.bytes += record.len() as u64;
         Ok(Some((collection, record)))
@@ -362,6 +374,15 @@ mod tests {
                     && usize::from(r[0]) == i % 251)
         );
         assert!(verify(&file[..]).unwrap().1.chunks > 1);
+    }
+
+    #[test]
+    fn a_record_that_is_too_long_for_a_chunk_is_split() {
+        let size = 2 * LARGEST_UNSPLIT + 7;
+        let file = sample(3, size);
+        let records = SnapshotReader::open(&file[..]).unwrap();
+        let records: Vec<_> = records.map(Result::unwrap).collect();
+        assert!(records == [0, 1, 2].map(|byte| (1, vec![byte; size])));
     }
 
     #[test]

@@ -150,6 +150,10 @@ impl From<ServiceError> for ApiError {
                 Self::conflict("NotAllowedException", refusal.to_string(), "")
             }
             ServiceError::Invalid(invalid) => Self::illegal(invalid.to_string(), ""),
+            ServiceError::OverBudget(over) => Self {
+                message: over.to_string().into(),
+                ..Self::plain(StatusCode::PAYLOAD_TOO_LARGE, "")
+            },
             ServiceError::TooLarge => Self::plain(StatusCode::PAYLOAD_TOO_LARGE, ""),
             ServiceError::Unavailable(why) => {
                 if let Some(left_out) = LIMIT.due() {

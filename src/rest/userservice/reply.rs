@@ -114,9 +114,10 @@ impl From<ServiceError> for Reply {
                 Code::Exists.into()
             }
             ServiceError::Refused(Refusal::SharedGroup(_)) => Code::SharedGroup.into(),
-            ServiceError::Refused(_) | ServiceError::Invalid(_) | ServiceError::TooLarge => {
-                Code::Illegal.into()
-            }
+            ServiceError::Refused(_)
+            | ServiceError::Invalid(_)
+            | ServiceError::TooLarge
+            | ServiceError::OverBudget(_) => Code::Illegal.into(),
             ServiceError::Unavailable(_) | ServiceError::NotNow(_) | ServiceError::Overloaded => {
                 if let Some(left_out) = LIMIT.due() {
                     tracing::warn!(%error, left_out, "answered 503");

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::{Failure, Job, Line, Request};
-use crate::state::{Authority, Outcome, Refusal};
+use super::{Failure, Job, Line, Piece, Request};
+use crate::state::{Authority, Outcome, Refusal, encoding};
 
 /// What became of the lines of a batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -14,6 +14,8 @@ pub struct Progress {
     pub failures: Vec<(u64, Failure)>,
     /// Whether the lines that are left must not be carried out.
     pub is_stopped: bool,
+    /// The lines that did not fit into the entry. The next one executes them.
+    pub rest: Option<Piece>,
 }
 
 /// Lines on their way through a transaction, one after another.
@@ -44,8 +46,8 @@ impl Batch {
         }
     }
 
-    /// The next request, after the outcome of the one before.
-    pub fn next(&mut self, outcome: &Outcome) -> Option<Request> {
+    /// The next request, after the outcome of the one before. A line is never split between entries.
+    pub fn next(&mut self, outcome: &Outcome, may_start_line: bool) -> Option<Request> {
         if let Err(refusal) = outcome {
             self.fail(Failure::Refused(refusal.clone()));
         }
@@ -54,7 +56,7 @@ impl Batch {
                 return Some(request);
             }
             self.progress.done += u64::from(self.line.take().is_some());
-            if self.progress.is_stopped {
+            if self.progress.is_stopped || !may_start_line {
                 return None;
             }
             let Line { number, requests } = self.lines.pop_front()?;
@@ -80,7 +82,18 @@ impl Batch {
         self.requests.clear();
     }
 
-    pub fn into_progress(self) -> Progress {
-        self.progress
+    pub fn into_progress(self, format: u8) -> Progress {
+        let has_rest = !self.progress.is_stopped && !self.lines.is_empty();
+        // The lines were decoded from this format or an older one, so they can be encoded.
+        let rest = has_rest.then(|| Piece {
+            count: self.lines.len() as u64,
+            lines: encoding::encode(format, &self.lines)
+                .unwrap_or_default()
+                .into(),
+        });
+        Progress {
+            rest,
+            ..self.progress
+        }
     }
 }

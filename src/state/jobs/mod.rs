@@ -237,7 +237,13 @@ impl Jobs {
             done,
             failures,
             is_stopped,
+            rest,
         } = progress;
+        if let Some(rest) = rest {
+            // Before all other pieces: the first one, which had this key, has been executed.
+            self.size += rest.lines.len();
+            self.waiting.insert((number, 0), rest);
+        }
         let is_last = self.next(number).is_none();
         let Ok(job) = self.of(number) else {
             return;

@@ -90,6 +90,10 @@ impl Node {
         self.affiliations.iter().map(|(who, what)| (who, *what))
     }
 
+    pub fn affiliation_count(&self) -> usize {
+        self.affiliations.len()
+    }
+
     /// What somebody is to the node. An account owns its nodes.
     pub fn affiliation(&self, host: &Host, who: &BareJid, domain: &Domain) -> Option<Affiliation> {
         match host.is_account_of(who, domain) {

@@ -8,6 +8,7 @@ use super::{
     SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 use crate::base::jid::{BareJid, Jid, Localpart};
+use crate::state::cleanups::Slice;
 use crate::state::messages::{Handling, Message};
 use crate::state::{Context, Effect, Output, Refusal, Reply};
 
@@ -15,6 +16,10 @@ use crate::state::{Context, Effect, Output, Refusal, Reply};
 const OWNERS_MAX: usize = 100;
 /// The longest question to them, in bytes.
 const QUESTION_MAX: usize = 8192;
+/// How many affiliations XMPP clients can give one node, from format 3 on,
+const AFFILIATIONS_MAX: usize = 10_000;
+/// and how many administrators can.
+const ADMIN_AFFILIATIONS_MAX: usize = 100_000;
 
 impl PubSub {
     pub(super) fn subscribe(
@@ -115,18 +120,34 @@ impl PubSub {
         } = new;
         let mut node = self.owned(cx, &address, by.as_ref())?;
         let (mut refused, mut changed, mut touched) = (Vec::new(), Vec::new(), Vec::new());
+        let before = node.affiliation_count();
+        let is_owner = |what| usize::from(what == Some(Affiliation::Owner));
+        let mut owners: usize = node
+            .affiliations()
+            .map(|(_, what)| is_owner(Some(what)))
+            .sum();
         for (who, affiliation) in changes {
-            let before = node.affiliations.clone();
-            node.set_affiliation(&who, affiliation);
-            let is_orphaned = address.host == Host::Service && !node.has_owner();
+            let old = node.affiliations.get(&who).copied();
+            let owners_after = owners - is_owner(old) + is_owner(affiliation);
+            let is_orphaned = address.host == Host::Service && owners_after == 0;
             if is_orphaned || address.host.is_account_of(&who, &cx.domain) {
-                node.affiliations = before;
                 refused.push(Some(Fault::LastOwner.into()));
                 continue;
             }
+            node.set_affiliation(&who, affiliation);
+            owners = owners_after;
             refused.push(None);
             changed.extend(node.review(&who, affiliation));
             touched.push(who);
+        }
+        let max = match by {
+            Some(_) => AFFILIATIONS_MAX,
+            None => ADMIN_AFFILIATIONS_MAX,
+        };
+        if cx.format >= 3 && node.affiliation_count() > max.max(before) {
+            return Err(Refusal::TooMany(format!(
+                "affiliations; a node can have {max}"
+            )));
         }
         let mut output = Output {
             reply: Some(Reply::Each(refused)),
@@ -160,10 +181,22 @@ impl PubSub {
         }
     }
 
-    /// Removes the nodes of an account that is gone, and all that others say of it.
-    pub(super) fn forget(&mut self, name: &Localpart, jid: &BareJid) -> Output {
-        self.clear(&Host::Account(name.clone()));
-        self.rename_person(jid, None)
+    /// Removes the nodes of a deleted account and all references to it, one slice at a time.
+    pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
+        let mut slice = Slice::new(cx);
+        let own = self.all_of(&Host::Account(name.clone()));
+        for address in slice.take(own, |address| self.weight(address)) {
+            self.remove(&address);
+        }
+        let output = self.rename_person(jid, None, &mut slice);
+        slice.finish(name, output)
+    }
+
+    /// What it takes to remove a node, in references of a [`Slice`].
+    fn weight(&self, address: &Address) -> usize {
+        let size =
+            |node: &Arc<Node>| node.affiliation_count() + node.subscribers() + node.items().len();
+        self.get(address).map_or(0, size) / 10
     }
 
     /// Removes the nodes of an account or a room that is gone.
@@ -187,7 +220,7 @@ impl PubSub {
                 self.put(&moved, Some(Node::clone(&node)), node.named());
             }
         }
-        self.rename_person(old, Some(new))
+        self.rename_person(old, Some(new), &mut Slice::unlimited())
     }
 
     fn all_of(&self, host: &Host) -> Vec<Address> {
@@ -199,8 +232,10 @@ impl PubSub {
     }
 
     /// A node of the service ends with its last owner.
-    fn rename_person(&mut self, from: &BareJid, to: Option<&BareJid>) -> Output {
-        let naming: Vec<Address> = self.named.get(from).cloned().collect();
+    fn rename_person(&mut self, from: &BareJid, to: Option<&BareJid>, slice: &mut Slice) -> Output {
+        let naming = slice.take(self.named.get(from).cloned(), |address| {
+            self.weight(address)
+        });
         let mut output = Output::default();
         for address in naming {
             let Ok(mut node) = self.find(&address) else {

@@ -18,6 +18,7 @@ use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::affiliations::Affiliate;
 use crate::state::changes::{Kind, Touch, differing, touches};
+use crate::state::cleanups::Slice;
 use crate::state::encoding::{self, DecodeError};
 use crate::state::{
     Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal,
@@ -123,7 +124,7 @@ impl Collection for Rooms {
             } => {
                 let cause = Cause {
                     actor: None,
-                    reason,
+                    reason: reason.map(Into::into),
                     alternative,
                     password,
                 };
@@ -175,9 +176,17 @@ impl Collection for Rooms {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
         match effect {
-            Effect::UserDeleted(name) => self.rename(&user(name), None),
-            Effect::UserRenamed { from, to } => self.rename(&user(from), Some(&user(to))),
-            Effect::GroupDeleted(name) => self.rename(&Affiliate::Group(name), None),
+            Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
+                let mut slice = Slice::new(cx);
+                let output = self.rename(&user(name.clone()), None, &mut slice);
+                slice.finish(&name, output)
+            }
+            Effect::UserRenamed { from, to } => {
+                self.rename(&user(from), Some(&user(to)), &mut Slice::unlimited())
+            }
+            Effect::GroupDeleted(name) => {
+                self.rename(&Affiliate::Group(name), None, &mut Slice::unlimited())
+            }
             Effect::SessionsRegrouped {
                 group,
                 joined,

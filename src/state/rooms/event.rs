@@ -32,7 +32,8 @@ pub enum LeaveReason {
 pub struct Cause {
     /// The nickname of the occupant who did it.
     pub actor: Option<Resource>,
-    pub reason: Option<Box<str>>,
+    /// Shared by all events of a change.
+    pub reason: Option<Arc<str>>,
     /// The room that takes the place of a destroyed one.
     pub alternative: Option<BareJid>,
     /// The password of that room.

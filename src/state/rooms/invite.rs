@@ -17,6 +17,11 @@ use crate::state::{Context, Effect, Facts, Output, Refusal};
 
 /// How many people can be invited at once.
 pub const INVITATIONS_MAX: usize = 10_000;
+/// How many invitations the rooms of one bulk request can send, from format 3 on.
+pub const BULK_INVITATIONS_MAX: usize = 250_000;
+/// How many bytes the invitations to one room can have, from format 3 on. Both limits are beyond the
+/// budget, and matter if a group has grown since that was checked.
+const BYTES_MAX: usize = 128 << 20;
 
 impl Rooms {
     /// Invites users, and everybody in groups, each once. Who blocks the inviter hears nothing.
@@ -123,17 +128,18 @@ fn invitations(
 ) -> Result<Output, Refusal> {
     let mut output = Output::default();
     let reason = reason.filter(|reason| !reason.is_empty());
-    let password = room.settings.needed_password();
+    let password = room.settings.needed_password().map(Password::expose);
+    let stanza: Arc<str> = stanza::invitation(&address.jid(), by, reason, password).into();
     for to in to {
-        if output.effects.len() >= INVITATIONS_MAX {
+        let count = output.effects.len();
+        if count >= INVITATIONS_MAX || cx.format >= 3 && count * stanza.len() > BYTES_MAX {
             return Err(Refusal::TooMany("invitations".into()));
         }
         if to.bare.local_user(&cx.domain).is_some() {
-            let password = password.map(Password::expose);
             let message = Message {
                 from: address.jid().into(),
                 to,
-                stanza: stanza::invitation(&address.jid(), by, reason, password).into(),
+                stanza: Arc::clone(&stanza),
                 handling: Handling {
                     is_transient: true,
                     ..Handling::default()

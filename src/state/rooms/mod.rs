@@ -33,6 +33,7 @@ use serde::{Deserialize, Serialize};
 use super::affiliations::{Affiliate, Affiliation};
 use super::beginning::beginning;
 use super::changes::TrackedMap;
+use super::cleanups::Slice;
 use super::multimap::MultiMap;
 use super::pubsub::{Host, Revision};
 use super::{Context, Effect, Event, Facts, Output, Refusal, Reply};
@@ -45,7 +46,7 @@ pub use entity::UserOrGroup;
 pub use event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
 pub use grant::Grant;
 pub use moderation::{Change, NewRank};
-pub use occupants::{BODY_MAX, Entrant};
+pub use occupants::{BODY_MAX, Entrant, PRESENCE_MAX};
 pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
 pub use settings::{AllowPm, Password, Role, Settings};
@@ -53,7 +54,7 @@ pub use settings::{AllowPm, Password, Role, Settings};
 /// How many rooms there can be.
 pub const ROOMS_MAX: usize = 1_000_000;
 /// Of how many people outside one change is told to the occupants.
-const OUTSIDERS_TOLD: usize = 100;
+pub const OUTSIDERS_TOLD: usize = 100;
 /// How many names of destroyed rooms can be retired.
 pub const RETIRED_MAX: usize = 100_000;
 
@@ -388,12 +389,15 @@ impl Rooms {
 
     fn define_each(&mut self, cx: &Context, definitions: Vec<Definition>, facts: &Facts) -> Output {
         let mut all = Output::default();
-        let mut define = |definition| match self.define(cx, definition, facts) {
-            Ok(output) => {
-                all.append(output);
-                None
+        let mut define = |definition: Definition| {
+            if cx.format >= 3
+                && definition.invite
+                && all.effects.len() > invite::BULK_INVITATIONS_MAX
+            {
+                return Some(Refusal::TooMany("invitations".into()));
             }
-            Err(refusal) => Some(refusal),
+            let defined = self.define(cx, definition, facts);
+            defined.map(|output| all.append(output)).err()
         };
         let each = definitions.into_iter().map(&mut define).collect();
         all.reply = Some(Reply::Each(each));
@@ -444,12 +448,15 @@ impl Rooms {
 
     /// Renames or removes a user or group in all affiliations. Rooms that lose their last owner get
     /// another one.
-    fn rename(&mut self, from: &Affiliate, to: Option<&Affiliate>) -> Output {
+    fn rename(&mut self, from: &Affiliate, to: Option<&Affiliate>, slice: &mut Slice) -> Output {
         let mut output = match from {
             Affiliate::User(user) => self.give_up_user(user),
             Affiliate::Group(_) => Output::default(),
         };
-        let rooms: Vec<Address> = self.by_affiliate.get(from).cloned().collect();
+        let rooms = slice.take(self.by_affiliate.get(from).cloned(), |address| {
+            let room = self.get(&address.service, &address.room);
+            room.map_or(0, |room| room.occupant_count() / 10)
+        });
         let mut orphaned = Vec::new();
         for address in rooms {
             let Some(mut room) = self.copy(&address) else {

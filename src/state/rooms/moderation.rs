@@ -63,7 +63,7 @@ impl Rooms {
             ..Cause::default()
         };
         for change in changes {
-            cause.reason = change.reason.or(cause.reason);
+            cause.reason = change.reason.map(Into::into).or(cause.reason);
             match change.what {
                 NewRank::Role(nick, role) => {
                     let actor = actor.as_ref().ok_or(Refusal::NotPrivileged)?;
@@ -156,7 +156,7 @@ impl Rooms {
             events.extend(change_role(&mut room, named, role));
         }
         let cause = Cause {
-            reason,
+            reason: reason.map(Into::into),
             ..Cause::default()
         };
         let mut output = Output::default();

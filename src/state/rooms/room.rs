@@ -145,6 +145,10 @@ impl Room {
         self.occupants.get(&serial)
     }
 
+    pub fn occupant_count(&self) -> usize {
+        self.occupants.len()
+    }
+
     /// All occupants, in no order that means anything.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Occupant>> {
         self.occupants.values()

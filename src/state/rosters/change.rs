@@ -11,7 +11,8 @@ use super::{
     SubscriptionStanza,
 };
 use crate::base::jid::{BareJid, Localpart};
-use crate::state::{Event, Facts, Output, Refusal, Reply};
+use crate::state::cleanups::Slice;
+use crate::state::{Context, Event, Facts, Output, Refusal, Reply};
 
 /// See [`super::Command::Update`].
 pub(super) struct Change {
@@ -196,22 +197,23 @@ impl Rosters {
         output
     }
 
-    /// Deletes the list of a user, and the user from every other list.
-    pub(super) fn forget(&mut self, name: &Localpart, jid: &BareJid) -> Output {
-        let mut output = Output::default();
-        for contact in self.known_to(name) {
+    /// Deletes the list of a user, and the user from every other list, one slice at a time.
+    pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
+        let (mut output, mut slice) = (Output::default(), Slice::new(cx));
+        for contact in slice.take(self.known_to(name), |_| 0) {
             if let Some(entry) = self.take(name, &contact)
                 && entry.subscription.is_seen()
             {
                 output.append(changed(name.clone(), contact, entry.subscription));
             }
         }
-        for owner in self.index.owners_with(jid) {
+        let owners = self.index.owners_with(jid, slice.lookahead());
+        for owner in slice.take(owners, |_| 0) {
             if let Some(entry) = self.take(&owner, jid) {
                 output.append(changed(owner, jid.clone(), entry.subscription));
             }
         }
-        output
+        slice.finish(name, output)
     }
 
     /// Renames the owner of a list, and the same user in every other list.
@@ -224,7 +226,7 @@ impl Rosters {
             self.transfer((from, &jid), (to, &jid));
         }
         let mut output = Output::default();
-        for owner in self.index.owners_with(from_jid) {
+        for owner in self.index.owners_with(from_jid, usize::MAX) {
             if let Some(had) = self.transfer((&owner, from_jid), (&owner, to_jid)) {
                 output.append(changed(owner.clone(), from_jid.clone(), had));
                 output.append(changed(owner, to_jid.clone(), Subscription::None));

@@ -45,15 +45,20 @@ impl ContactIndex {
         self.pairs.remove(&(fingerprint(contact), roster));
     }
 
-    /// The owners of all lists with this contact, by name.
-    pub(super) fn owners_with(&self, contact: &BareJid) -> Vec<Localpart> {
+    /// The owners of the lists with this contact, by name, and no more than `max`.
+    pub(super) fn owners_with(&self, contact: &BareJid, max: usize) -> Vec<Localpart> {
         let contact = fingerprint(contact);
         let all = (contact, RosterNumber::MIN)..=(contact, RosterNumber::MAX);
         let rosters = self.pairs.range(all).map(|(_, roster)| roster);
-        let owners = rosters.filter_map(|roster| self.owners.get(roster));
-        let mut owners: Vec<_> = owners.cloned().collect();
+        let mut owners: Vec<_> = rosters
+            .filter_map(|roster| self.owners.get(roster))
+            .collect();
+        if owners.len() > max {
+            owners.select_nth_unstable(max);
+            owners.truncate(max);
+        }
         owners.sort_unstable();
-        owners
+        owners.into_iter().cloned().collect()
     }
 }
 

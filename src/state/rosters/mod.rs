@@ -283,7 +283,9 @@ impl Collection for Rosters {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
-            Effect::UserDeleted(name) => self.forget(&name, &jid(&name)),
+            Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
+                self.forget(cx, &name, &jid(&name))
+            }
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
             _ => Output::default(),
         }

@@ -102,7 +102,7 @@ fn contact(world: &World, owner: &str, contact: &str) -> Option<Contact> {
 }
 
 fn owners(rosters: &Rosters, contact: &str) -> Vec<String> {
-    let owners = rosters.index.owners_with(&user(contact));
+    let owners = rosters.index.owners_with(&user(contact), usize::MAX);
     owners.iter().map(ToString::to_string).collect()
 }
 

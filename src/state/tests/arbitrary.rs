@@ -13,9 +13,9 @@ use crate::state::audit::NewEntry;
 use crate::state::rights::arbitrary::rights;
 use crate::state::{
     Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
-    blocks, changes, devices, encoding, files, groups, jobs, keys, lockouts, logins, messages,
-    nodes, private, properties, pubsub, rooms, rosters, services, sessions, users, vcards,
-    webhooks,
+    blocks, changes, cleanups, devices, encoding, files, groups, jobs, keys, lockouts, logins,
+    messages, nodes, private, properties, pubsub, rooms, rosters, services, sessions, users,
+    vcards, webhooks,
 };
 
 fn names() -> impl Strategy<Value = Localpart> {
@@ -72,6 +72,7 @@ pub fn any_command() -> BoxedStrategy<Command> {
         1 => webhooks::arbitrary::command().prop_map(Command::Webhooks),
         1 => devices::arbitrary::command().prop_map(Command::Devices),
         2 => job().prop_map(Command::Jobs),
+        1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
         1 => files::arbitrary::command().prop_map(Command::Files),
     ]
     .boxed()
@@ -119,6 +120,8 @@ pub fn effect() -> impl Strategy<Value = Effect> {
     prop_oneof![
         names().prop_map(Effect::UserDeleted),
         (names(), names()).prop_map(|(from, to)| Effect::UserRenamed { from, to }),
+        names().prop_map(Effect::CleanupPending),
+        names().prop_map(Effect::CleanupContinued),
         names().prop_map(Effect::UserLocked),
         names().prop_map(Effect::Expelled),
         (names(), any::<bool>())

@@ -71,10 +71,12 @@ pub enum Bound {
     LogQueue,
     /// Passwords that wait for the company's directory.
     Directory,
+    /// The cost of one log entry.
+    EntryBudget,
 }
 
 impl Bound {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::Connections,
         Self::Body,
         Self::Logins,
@@ -83,6 +85,7 @@ impl Bound {
         Self::LogTime,
         Self::LogQueue,
         Self::Directory,
+        Self::EntryBudget,
     ];
 
     /// Counts that the limit was reached.
@@ -104,6 +107,7 @@ impl Bound {
             Self::LogTime => "log_time",
             Self::LogQueue => "log_queue",
             Self::Directory => "directory",
+            Self::EntryBudget => "entry_budget",
         }
     }
 }

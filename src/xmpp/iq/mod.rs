@@ -296,6 +296,9 @@ impl From<ServiceError> for StanzaError {
                 let error = Self::new(StanzaCondition::NotAcceptable);
                 return error.with_text(invalid.to_string());
             }
+            ServiceError::OverBudget(over) => {
+                return Self::new(StanzaCondition::PolicyViolation).with_text(over.to_string());
+            }
             ServiceError::TooLarge => StanzaCondition::PolicyViolation,
             ServiceError::Unavailable(_) | ServiceError::NotNow(_) | ServiceError::Overloaded => {
                 StanzaCondition::ResourceConstraint

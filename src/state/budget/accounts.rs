@@ -1,0 +1,65 @@
+//! What changes of users, groups, rosters and block lists cost.
+
+use super::Cost;
+use super::estimate::{ENVELOPE, text_len};
+use super::messages::from_server;
+use crate::state::affiliations::Affiliate;
+use crate::state::{Answer, Collection, Question, State, blocks, groups, rosters, users};
+
+/// Moving one person into or out of a group, in microseconds.
+const PER_MEMBER: usize = 2;
+/// Changing one room or roster that names a user or group.
+const PER_REFERENCE: usize = 10;
+
+pub(super) fn users(command: &users::Command, size: usize, state: &State) -> Cost {
+    use users::Command::*;
+    match command {
+        Create(new) => {
+            let welcome = match state.properties.answer(&Question::Welcome) {
+                Answer::Text(Some(text)) => from_server(ENVELOPE + text_len(&text), 0),
+                _ => Cost::default(),
+            };
+            Cost::bulk(size) + welcome * new.len()
+        }
+        Rename { from, .. } => Cost::work(PER_REFERENCE * state.rosters.of(from).count()),
+        Put(_) | Renew(_) | Miss(_) => Cost::bulk(size),
+        // What a deleted account leaves behind is removed in slices: see `state::cleanups`.
+        Delete(_) | Update { .. } | Strengthen(_) | Entrust(_) | Remember(_) => Cost::default(),
+    }
+}
+
+pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> Cost {
+    use groups::Command::*;
+    let members =
+        |name: &str| Cost::work(PER_MEMBER * state.groups.get(name).map_or(0, |group| group.len()));
+    match command {
+        Update { name, .. } => Cost::bulk(size) + members(name),
+        Delete(name) => {
+            let rooms = state.rooms.of(&Affiliate::Group(name.clone())).count();
+            members(name) + Cost::work(PER_REFERENCE * rooms)
+        }
+        Miss(names) => names.iter().map(|name| members(name)).sum(),
+        Create { .. } | Join { .. } | Leave { .. } | JoinOnly { .. } | Renew(_) => Cost::bulk(size),
+    }
+}
+
+pub(super) fn rosters(command: &rosters::Command, size: usize, state: &State) -> Cost {
+    use rosters::Command::*;
+    match command {
+        Replace(lists) => {
+            let old = lists
+                .iter()
+                .map(|list| state.rosters.of(&list.owner).count());
+            Cost::bulk(size) + Cost::work(PER_MEMBER * old.sum::<usize>())
+        }
+        Add { .. } | Update { .. } | Remove { .. } | Set { .. } | Send { .. } => Cost::default(),
+    }
+}
+
+pub(super) fn blocks(command: &blocks::Command) -> Cost {
+    use blocks::Command::*;
+    match command {
+        Block { jids, .. } | Unblock { jids, .. } => Cost::work(5 * jids.len()),
+        UnblockAll(_) => Cost::default(),
+    }
+}

@@ -1,0 +1,108 @@
+//! The cost of a proposal: its size, plus whatever it multiplies.
+//!
+//! The matches here and in the sibling modules have no wildcard, so a new command does not compile
+//! until it has an estimate.
+
+use serde::Serialize;
+
+use super::{Cost, accounts, messages, pubsub, rooms};
+use crate::base::xml::{Place, escaped_len};
+use crate::state::{Command, Proposal, State, private, sessions, vcards};
+
+/// The addresses and markup that the server puts around a text, for names of ordinary length.
+pub(super) const ENVELOPE: usize = 400;
+
+impl Cost {
+    /// Estimates what `proposal` costs if it is applied to `state`.
+    pub fn of(proposal: &Proposal, state: &State) -> Self {
+        let size = encoded_len(proposal);
+        Self::entry(size) + amplification(&proposal.command, size, state)
+    }
+
+    /// Replicating and decoding so many bytes, and storing them once.
+    pub(super) fn entry(bytes: usize) -> Self {
+        Self {
+            entry_bytes: bytes,
+            ..Self::stored(bytes)
+        }
+    }
+
+    /// A list of short items that is so long when encoded. Each item is inserted into a few maps.
+    pub(super) fn bulk(bytes: usize) -> Self {
+        Self::work(bytes / 8)
+    }
+}
+
+/// What a command costs beyond its own `size`.
+fn amplification(command: &Command, size: usize, state: &State) -> Cost {
+    match command {
+        Command::Users(command) => accounts::users(command, size, state),
+        Command::Groups(command) => accounts::groups(command, size, state),
+        Command::Rosters(command) => accounts::rosters(command, size, state),
+        Command::Blocks(command) => accounts::blocks(command),
+        Command::Rooms(command) => rooms::cost(command, size, state),
+        Command::Messages(command) => messages::cost(command, size, state),
+        Command::PubSub(command) => pubsub::cost(command, size, state),
+        Command::Sessions(command) => sessions(command, state),
+        Command::Vcards(vcards::Command::Split(new)) => {
+            pubsub::account_revision(&new.username, &new.vcard.revision, state)
+        }
+        Command::Private(private::Command::Split(new)) => {
+            pubsub::account_revision(&new.username, &new.element.revision, state)
+        }
+        // These change one record, or a list that has a small fixed limit.
+        Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
+        | Command::Private(private::Command::Set { .. })
+        | Command::Lockouts(_)
+        | Command::Services(_)
+        | Command::Properties(_)
+        | Command::Audit(_)
+        | Command::Logins(_)
+        | Command::Keys(_)
+        | Command::Changes(_)
+        | Command::Webhooks(_)
+        | Command::Devices(_)
+        | Command::Files(_)
+        // These do their work in slices. The lines of a job are checked when they are submitted.
+        | Command::Nodes(_)
+        | Command::Cleanups(_)
+        | Command::Jobs(_) => Cost::default(),
+    }
+}
+
+fn sessions(command: &sessions::Command, state: &State) -> Cost {
+    use sessions::Command::*;
+    let broadcast = |bytes: usize| {
+        Cost::stored(ENVELOPE + bytes) + Cost::sent(ENVELOPE + bytes, state.sessions.len())
+    };
+    match command {
+        Broadcast(text) => broadcast(text_len(text)),
+        Announce(new) => broadcast(text_len(&new.subject) + text_len(&new.text)),
+        // A session must always be able to start, move and end. The limits on its presence, its rooms
+        // and its unconfirmed messages bound what that costs.
+        Open(_)
+        | Presence { .. }
+        | Detach { .. }
+        | Resume { .. }
+        | Close { .. }
+        | Carbons { .. }
+        | Kick { .. }
+        | Touch(_)
+        | Replace(_)
+        | Replaced(_)
+        | Received(_)
+        | Move(_)
+        | Lost(_)
+        | TakeOver(_) => Cost::default(),
+    }
+}
+
+/// The length of a text in a stanza.
+pub(super) fn text_len(text: &str) -> usize {
+    escaped_len(text, Place::Text)
+}
+
+pub(super) fn encoded_len(value: &impl Serialize) -> usize {
+    // What cannot be encoded fails when it is proposed, with a better error.
+    postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).unwrap_or(0)
+}

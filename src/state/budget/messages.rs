@@ -1,0 +1,85 @@
+//! What messages cost: each is stored once, and sent to every client that gets it or a copy.
+
+use super::estimate::{ENVELOPE, encoded_len};
+use super::{Budget, Cost, OverBudget};
+use crate::base::jid::{BareJid, Jid};
+use crate::state::State;
+use crate::state::messages::{Command, NewMessage, RoomText};
+
+/// Routing and archiving a message, in microseconds.
+const ROUTING: usize = 12;
+/// Noting that one session has to confirm it.
+const PER_SESSION: usize = 3;
+/// What a proposal has besides its messages: the sender, the domain and a few numbers.
+const PROPOSAL_BYTES_MAX: usize = 8 << 10;
+
+pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
+    match command {
+        Command::Send { from, messages, .. } => {
+            messages.iter().map(|new| send(from, new, state)).sum()
+        }
+        Command::Restore(_) => Cost::bulk(size),
+        Command::Purge { .. } | Command::Erase(_) => Cost::default(),
+    }
+}
+
+/// How many of a client's messages, from the first on, fit into one log entry.
+///
+/// # Errors
+/// Not even the first one does.
+pub fn affordable_messages(
+    from: &Jid,
+    messages: &[NewMessage],
+    state: &State,
+) -> Result<usize, OverBudget> {
+    let mut total = Cost::entry(PROPOSAL_BYTES_MAX);
+    for (count, new) in messages.iter().enumerate() {
+        // One more, so that rounding cannot make the sum less than the estimate of the whole entry.
+        total = total + Cost::entry(encoded_len(new)) + Cost::work(1) + send(from, new, state);
+        match Budget::CLIENT.check(total) {
+            Ok(()) => {}
+            Err(over) if count == 0 => return Err(over),
+            Err(_) => return Ok(count),
+        }
+    }
+    Ok(messages.len())
+}
+
+fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
+    let to = &new.to.bare;
+    let envelope = ENVELOPE + from.bare.len() + to.len();
+    let bytes = new.stanza.len() + envelope;
+    let room = || state.rooms.get(to.domain(), to.node()?);
+    let occupants = || room().map_or(0, |room| room.occupant_count());
+    let delivery = match &new.room {
+        None => to_sessions(
+            bytes,
+            sessions_of(to, state) + sessions_of(&from.bare, state),
+        ),
+        Some(RoomText::Body(_) | RoomText::Subject(_)) => Cost::sent(bytes, occupants()),
+        // The occupant is searched for, and the sender's archive gets a copy.
+        Some(RoomText::Private) => {
+            let named = room().zip(new.to.resource.as_ref());
+            let named = named.map_or(0, |(room, nick)| room.named(nick).count());
+            let clients = named + sessions_of(&from.bare, state);
+            Cost::work(ROUTING + occupants() / 25)
+                + Cost::stored(bytes)
+                + to_sessions(bytes, clients)
+        }
+    };
+    Cost::work(ROUTING) + Cost::stored(envelope) + delivery
+}
+
+/// A message that the server writes, such as an invitation, to a user with so many sessions.
+pub(super) fn from_server(bytes: usize, sessions: usize) -> Cost {
+    Cost::work(2 * ROUTING) + Cost::stored(bytes) + to_sessions(bytes, sessions)
+}
+
+fn to_sessions(bytes: usize, sessions: usize) -> Cost {
+    Cost::work(PER_SESSION * sessions) + Cost::sent(bytes, sessions)
+}
+
+pub(super) fn sessions_of(user: &BareJid, state: &State) -> usize {
+    user.node()
+        .map_or(0, |name| state.sessions.of(name).count())
+}

@@ -1,0 +1,538 @@
+//! Commands of every kind and size against a large state: what the budget admits must stay within it when
+//! it is applied, and the state must still snapshot.
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use proptest::prelude::*;
+use proptest::strategy::ValueTree;
+use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
+use uuid::Uuid;
+
+use super::{Budget, Cost, Resource as Exceeded, affordable_messages};
+use crate::base::jid::{BareJid, Domain, Jid, Resource};
+use crate::state::affiliations::Affiliation;
+use crate::state::cleanups::{self, SLICE};
+use crate::state::rooms::{Change, NewRank, RoomEvent, UserOrGroup};
+use crate::state::tests::{World, arbitrary, name, writing};
+use crate::state::{
+    Applied, Command, Event, LogEntry, Refusal, Reply, State, blocks, encoding, groups, jobs,
+    messages, pubsub, rooms, rosters, sessions, users,
+};
+
+const ONLINE: usize = 300;
+const NODE: Uuid = Uuid::from_u128(9);
+const LIMITS: pubsub::Limits = pubsub::Limits {
+    payload: 192 << 10,
+    items: 1000,
+    nodes: 100_000,
+    bytes: u64::MAX,
+    subscribers: 10_000,
+};
+
+fn user(number: usize) -> BareJid {
+    BareJid::parse(&format!("u{number}@example.org")).unwrap()
+}
+
+fn client(number: usize) -> Jid {
+    Jid::new(user(number), Some(nick(number)))
+}
+
+fn nick(number: usize) -> Resource {
+    Resource::parse(&format!("n{number}")).unwrap()
+}
+
+fn room(room: &str) -> rooms::Address {
+    rooms::Address {
+        service: Domain::parse("conference.example.org").unwrap(),
+        room: name(room),
+    }
+}
+
+fn node() -> pubsub::Address {
+    pubsub::Address::new(pubsub::Host::Service, "news")
+}
+
+fn define(address: rooms::Address, members: usize) -> rooms::Definition {
+    let entry = |number| rooms::AffiliationEntry {
+        affiliation: [Affiliation::Owner, Affiliation::Member][usize::from(number > 0)],
+        name: UserOrGroup::Jid(user(number).into()),
+        once: true,
+    };
+    rooms::Definition {
+        address,
+        service: Some("conference".into()),
+        permitted: true,
+        settings: rooms::Settings {
+            persistent: true,
+            max_users: 0,
+            ..rooms::Settings::default()
+        },
+        subject: None,
+        created: None,
+        modified: None,
+        affiliations: (0..=members).map(entry).collect(),
+        invite: false,
+        past: None,
+    }
+}
+
+/// [`ONLINE`] users are in the room `big`, in the group `all`, and subscribed to the node `news`. The
+/// first one owns the room and the node.
+struct Crowd {
+    world: World,
+    /// Of the first user's session.
+    serial: u64,
+}
+
+impl Crowd {
+    fn new() -> Self {
+        let mut world = World::default();
+        let Ok(Reply::Number(incarnation)) = world.start_node(NODE).outcome else {
+            unreachable!()
+        };
+        let mut apply = |command: Command| world.apply(command).outcome.unwrap();
+        apply(rooms::Command::Define(Box::new(define(room("big"), 5000))).into());
+        let mut serials = Vec::new();
+        for number in 0..ONLINE {
+            apply(arbitrary::create(&format!("u{number}")));
+            let open = sessions::Command::Open(sessions::NewSession {
+                jid: client(number),
+                node: NODE,
+                incarnation,
+                stream: number as u64,
+                limit: 10,
+                carbons: false,
+                device: None,
+                address: None,
+                secure: true,
+                anonymous: false,
+                replace: false,
+            });
+            let Reply::Number(serial) = apply(open.into()) else {
+                unreachable!()
+            };
+            let entrant = rooms::Entrant {
+                session: client(number),
+                serial,
+                nick: nick(number),
+                presence: "".into(),
+                password: None,
+                create: None,
+                history: rooms::HistoryRequest::default(),
+                is_update: false,
+            };
+            let address = room("big");
+            apply(rooms::Command::Enter { address, entrant }.into());
+            serials.push(serial);
+        }
+        let serial = serials[0];
+        let create = pubsub::Command::Create(pubsub::Creation {
+            address: node(),
+            by: actor(serial),
+            settings: Vec::new(),
+            limits: LIMITS,
+        });
+        apply(create.into());
+        apply(subscribe(serial, ONLINE));
+        apply(create_group("all", 5000));
+        Self { world, serial }
+    }
+
+    fn cost(&self, command: &Command) -> Cost {
+        Cost::of(&arbitrary::command(command.clone()), &self.world.state)
+    }
+}
+
+fn actor(session: u64) -> pubsub::Actor {
+    let user = user(0);
+    pubsub::Actor { user, session }
+}
+
+fn create_group(name: &str, members: usize) -> Command {
+    let definition = groups::Definition {
+        members: Some((0..members).map(user).collect()),
+        ..groups::Definition::default()
+    };
+    let name = name.into();
+    groups::Command::Create { name, definition }.into()
+}
+
+fn subscribe(serial: u64, count: usize) -> Command {
+    let subscribed = |number| (user(number).into(), Some(pubsub::Subscription::Subscribed));
+    let changes = pubsub::SubscriptionChanges {
+        address: node(),
+        by: Some(actor(serial)),
+        changes: (0..count).map(subscribed).collect(),
+        limits: LIMITS,
+    };
+    pubsub::Command::SetSubscriptions(changes).into()
+}
+
+fn affiliate(serial: u64, users: std::ops::Range<usize>) -> Command {
+    let member = |number| (user(number), Some(pubsub::Affiliation::Member));
+    let changes = pubsub::AffiliationChanges {
+        address: node(),
+        by: Some(actor(serial)),
+        changes: users.map(member).collect(),
+    };
+    pubsub::Command::SetAffiliations(changes).into()
+}
+
+fn invite(by: Option<u64>, names: Vec<UserOrGroup>, reason: String) -> Command {
+    let invite = rooms::Command::Invite {
+        address: room("big"),
+        names,
+        reason: Some(reason),
+        by: by.map(|serial| (client(0), serial)),
+    };
+    invite.into()
+}
+
+fn named(count: usize) -> Vec<UserOrGroup> {
+    let of = |number| Jid::new(user(number % ONLINE), Some(nick(number)));
+    (0..count).map(of).map(UserOrGroup::Jid).collect()
+}
+
+fn message(number: u64, to_room: bool, text: &str) -> messages::NewMessage {
+    messages::NewMessage {
+        number,
+        to: if to_room { room("big").jid() } else { user(1) }.into(),
+        stanza: format!("<message><x>{text}</x></message>").into(),
+        handling: messages::Handling::default(),
+        room: to_room.then(|| messages::RoomText::Body("hi".into())),
+    }
+}
+
+/// Every command that has a list or a text, with `count` items and `text`.
+fn sized(round: u64, serial: u64, count: usize, text: &str) -> Vec<Command> {
+    let moderate = |what: &dyn Fn(usize) -> NewRank| {
+        let change = |number| Change {
+            what: what(number),
+            reason: (number == 0).then(|| text.into()),
+        };
+        Command::from(rooms::Command::Moderate {
+            address: room("big"),
+            by: client(0),
+            serial,
+            changes: (0..count).map(change).collect(),
+        })
+    };
+    let send = |to_room: bool| {
+        let first = 1000 * round + 500 * u64::from(to_room);
+        let numbers = (first + 1..).take(count.min(messages::TOGETHER_MAX));
+        Command::from(messages::Command::Send {
+            from: client(0),
+            serial,
+            messages: numbers
+                .map(|number| message(number, to_room, text))
+                .collect(),
+            history: 25,
+        })
+    };
+    let roles = [rooms::Role::Visitor, rooms::Role::Participant];
+    let affiliations = [None, Some(Affiliation::Member)];
+    let publication = pubsub::Publication {
+        address: node(),
+        by: actor(serial),
+        item: Some(pubsub::NewItem {
+            id: round.to_string().into(),
+            payload: text.into(),
+        }),
+        options: Vec::new(),
+        limits: LIMITS,
+    };
+    let inviting = |number| rooms::Definition {
+        invite: true,
+        ..define(room(&format!("r{round}-{number}")), count)
+    };
+    let grant = rooms::Grant {
+        address: room("big"),
+        affiliation: Affiliation::Member,
+        names: vec![UserOrGroup::Group("all".into())],
+        replace: false,
+        invite: true,
+    };
+    let block = blocks::Command::Block {
+        username: name("u2"),
+        jids: (ONLINE..ONLINE + count).map(client).collect(),
+    };
+    vec![
+        invite(Some(serial), named(count), text.into()),
+        invite(None, vec![UserOrGroup::Group("all".into())], text.into()),
+        moderate(&|number| NewRank::Role(nick(1 + number % 7), Some(roles[number % 2]))),
+        moderate(&|number| {
+            NewRank::Affiliation(user(1 + number), affiliations[round as usize % 2])
+        }),
+        send(false),
+        send(true),
+        rooms::Command::DefineEach((0..count.min(20)).map(inviting).collect()).into(),
+        rooms::Command::Grant(grant).into(),
+        pubsub::Command::Publish(publication).into(),
+        subscribe(serial, count),
+        affiliate(serial, 1..1 + count),
+        create_group(&format!("g{round}"), count),
+        sessions::Command::Broadcast(text.into()).into(),
+        block.into(),
+    ]
+}
+
+/// The bytes that the events of an entry put on sockets, without their markup.
+fn sent_bytes(applied: &Applied, state: &State) -> usize {
+    let of_event = |event: &Event| match event {
+        Event::Message(sent) => {
+            sent.message.stanza.len() * (sent.recipients.len() + sent.copied.len())
+        }
+        Event::Room {
+            room, event, cause, ..
+        } => {
+            let reason = cause.reason.as_ref().map_or(0, |reason| reason.len());
+            match event {
+                RoomEvent::Message { stanza, .. } => stanza.len() * room.occupant_count(),
+                RoomEvent::Changed(_) | RoomEvent::Left(..) => reason * room.occupant_count(),
+                RoomEvent::Destroyed(occupants) => reason * occupants.len(),
+                _ => reason,
+            }
+        }
+        Event::PubSub(notice) => match &notice.news {
+            pubsub::News::Published(Some((_, payload))) => {
+                payload.len() * notice.node.subscribers().min(state.sessions.len())
+            }
+            _ => 0,
+        },
+        Event::Broadcast { text, .. } => text.len() * state.sessions.len(),
+        _ => 0,
+    };
+    applied.events.iter().map(of_event).sum()
+}
+
+fn assert_snapshots(state: &State) {
+    let mut restored = State::default();
+    for (collection, record) in state.records() {
+        restored.restore(collection, &record).unwrap();
+    }
+    assert_eq!(restored.checksum(), state.checksum());
+}
+
+/// `HEARTH_BUDGET_SEED` tries other sizes and commands.
+#[test]
+fn what_the_budget_admits_stays_within_it_and_can_be_snapshotted() {
+    let seed: u8 = std::env::var("HEARTH_BUDGET_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
+    let mut runner = TestRunner::new_with_rng(arbitrary::config(1), rng);
+    let mut crowd = Crowd::new();
+    // The most elements and bytes that one stanza can have, and sizes of every magnitude below.
+    let corners = [(8192, 256 << 10), (8192, 1), (1, 256 << 10)];
+    let size = (0..13_u32, 0..18_u32).prop_map(|(count, text)| (1 << count, 1 << text));
+    let others = prop::collection::vec(size, 12)
+        .new_tree(&mut runner)
+        .unwrap();
+    let sizes = (0..).zip(corners.into_iter().chain(others.current()));
+    let mut commands: Vec<Command> = sizes
+        .flat_map(|(round, (count, text))| sized(round, crowd.serial, count, &"'".repeat(text)))
+        .collect();
+    let every_kind = prop::collection::vec(arbitrary::any_command(), 1000);
+    commands.extend(every_kind.new_tree(&mut runner).unwrap().current());
+
+    let (mut admitted, mut rejected) = (0, 0);
+    for command in commands {
+        let cost = crowd.cost(&command);
+        if Budget::CLIENT.check(cost).is_err() {
+            rejected += 1;
+            continue;
+        }
+        admitted += 1;
+        let what = format!("seed {seed}, {cost:?}: {:.200}", format!("{command:?}"));
+        let entry = LogEntry::from(arbitrary::command(command.clone()));
+        assert!(
+            entry.encode().unwrap().len() <= cost.entry_bytes + 16,
+            "{what}"
+        );
+        let applied = crowd.world.apply(command);
+        let stored: usize = applied.ledger.iter().map(|put| put.value.len()).sum();
+        let Budget(max) = Budget::CLIENT;
+        assert!(stored <= max.stored_bytes, "stored {stored}; {what}");
+        // Small commands write a few entries that the estimate ignores, such as those of the feed.
+        assert!(
+            stored <= cost.stored_bytes + (64 << 10),
+            "stored {stored}; {what}"
+        );
+        let sent = sent_bytes(&applied, &crowd.world.state);
+        assert!(sent <= cost.sent_bytes + 1024, "sent {sent}; {what}");
+        let outputs = applied.events.len() + applied.ledger.len();
+        assert!(outputs <= cost.work + 50, "{outputs} outputs; {what}");
+    }
+    assert!(admitted > 1000 && rejected > 20, "{admitted}, {rejected}");
+    assert_snapshots(&crowd.world.state);
+}
+
+#[test]
+fn many_invitations_with_a_long_reason_are_over_every_budget() {
+    let crowd = Crowd::new();
+    let cost = crowd.cost(&invite(None, named(3000), ">".repeat(140_000)));
+    for budget in [Budget::CLIENT, Budget::ADMINISTRATIVE] {
+        assert_eq!(budget.check(cost).unwrap_err().resource, Exceeded::Stored);
+    }
+}
+
+#[test]
+fn the_largest_documented_requests_are_admitted() {
+    let crowd = Crowd::new();
+    let new_user = |number| match arbitrary::create(&format!("new{number}")) {
+        Command::Users(users::Command::Create(new)) => new,
+        _ => unreachable!(),
+    };
+    let requests = [
+        invite(None, named(10_000), "語".repeat(4000)),
+        users::Command::Create((0..10_000).flat_map(new_user).collect()).into(),
+        rooms::Command::Define(Box::new(define(room("big"), 19_999))).into(),
+        create_group("everybody", groups::PEOPLE_MAX),
+    ];
+    for request in requests {
+        assert_eq!(Budget::ADMINISTRATIVE.check(crowd.cost(&request)), Ok(()));
+    }
+}
+
+#[test]
+fn a_burst_of_messages_is_split_into_entries_that_fit() {
+    let crowd = Crowd::new();
+    let text = "x".repeat(2000);
+    let burst: Vec<_> = (1..=256).map(|n| message(n, true, &text)).collect();
+    let count = affordable_messages(&client(0), &burst, &crowd.world.state).unwrap();
+    assert!((2..256).contains(&count), "{count}");
+    let send = messages::Command::Send {
+        from: client(0),
+        serial: crowd.serial,
+        messages: burst[..count].to_vec(),
+        history: 25,
+    };
+    assert_eq!(Budget::CLIENT.check(crowd.cost(&send.into())), Ok(()));
+
+    let huge = [message(1, true, &"x".repeat(250_000))];
+    let over = affordable_messages(&client(0), &huge, &crowd.world.state).unwrap_err();
+    assert_eq!(over.resource, Exceeded::Sent);
+}
+
+#[test]
+fn a_client_cannot_give_a_node_unlimited_affiliations() {
+    let Crowd { mut world, serial } = Crowd::new();
+    world.apply(affiliate(serial, 1..10_000)).outcome.unwrap();
+    let refused = world.apply(affiliate(serial, 10_000..10_001)).outcome;
+    assert!(matches!(refused, Err(Refusal::TooMany(_))), "{refused:?}");
+    assert_eq!(
+        world.state.pubsub.get(&node()).unwrap().affiliation_count(),
+        10_000
+    );
+}
+
+/// `u0` is in more rosters and rooms than one entry cleans up.
+fn with_big_account(format: u8) -> World {
+    let mut world = World {
+        state: writing(format),
+    };
+    let count = 2 * SLICE + 10;
+    for number in 0..count {
+        world.apply(arbitrary::create(&format!("u{number}")));
+        let (owner, contact) = (user(number), user(0));
+        let entry = rosters::Contact::default();
+        world.apply(rosters::Command::Add {
+            owner,
+            contact,
+            entry,
+        });
+    }
+    let rooms = (0..count).map(|number| define(room(&format!("r{number}")), 1));
+    world.apply(rooms::Command::DefineEach(rooms.collect()));
+    world
+}
+
+fn names_u0(state: &State) -> bool {
+    let names = |record: &[u8]| record.windows(15).any(|part| part == b"\x0eu0@example.org");
+    state.records().any(|(_, record)| names(&record))
+}
+
+#[test]
+fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
+    let mut world = with_big_account(3);
+    let deleted = world.apply(users::Command::Delete(name("u0")));
+    assert!(deleted.outcome.is_ok() && deleted.events.len() <= 2 * SLICE + 1);
+    assert!(!world.state.users.contains("u0") && names_u0(&world.state));
+    assert_snapshots(&world.state);
+    let refused = world.apply(arbitrary::create("u0")).outcome;
+    assert_eq!(refused, Err(Refusal::CleanupPending("u0".into())));
+
+    let mut entries = 0;
+    while let Some(account) = world.state.cleanups.next().cloned() {
+        let applied = world.apply(cleanups::Command::Continue(account));
+        assert!(applied.events.len() <= 2 * SLICE);
+        entries += 1;
+    }
+    assert_eq!(entries, 2);
+    assert!(!names_u0(&world.state));
+
+    world.apply(arbitrary::create("u0")).outcome.unwrap();
+    world.apply(rooms::Command::Define(Box::new(define(room("new"), 0))));
+    world.apply(cleanups::Command::Continue(name("u0")));
+    assert!(
+        names_u0(&world.state),
+        "a late repetition takes nothing from the new account"
+    );
+}
+
+#[test]
+fn in_format_2_one_entry_deletes_all_of_an_account() {
+    let mut state = with_big_account(2).state;
+    let delete = arbitrary::command(users::Command::Delete(name("u0")).into());
+    let entry = LogEntry {
+        format: 2,
+        ..delete.into()
+    };
+    state.apply(state.index + 1, entry).outcome.unwrap();
+    assert!(state.cleanups.next().is_none() && !names_u0(&state));
+}
+
+#[test]
+fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
+    let Crowd { mut world, .. } = Crowd::new();
+    let line = |number| jobs::Line {
+        number,
+        requests: Ok(vec![jobs::Request {
+            command: invite(None, named(ONLINE), "x".repeat(8000)),
+            audit: None,
+            precondition: None,
+        }]),
+    };
+    let lines: Vec<_> = (1..=5).map(line).collect();
+    let job = begin_job(&mut world);
+    let piece = jobs::Piece {
+        count: 5,
+        lines: encoding::record(&lines).into(),
+    };
+    let (before, pieces) = (0, vec![piece]);
+    world.apply(jobs::Command::Add(jobs::Addition {
+        job,
+        before,
+        pieces,
+    }));
+    world.apply(jobs::Command::Start(job));
+    let mut progress = Vec::new();
+    while !world.state.jobs.get(job).unwrap().is_over() {
+        world.apply(jobs::Command::GoOn(job));
+        assert_snapshots(&world.state);
+        let job = Arc::clone(world.state.jobs.get(job).unwrap());
+        progress.push((job.done, job.failed));
+    }
+    assert_eq!(progress, [(2, 0), (4, 0), (5, 0)]);
+}
+
+fn begin_job(world: &mut World) -> u64 {
+    let begin = jobs::Command::Begin(jobs::Beginning {
+        by: "admin".into(),
+        authority: crate::state::Authority::Full,
+        stops_at_failure: false,
+    });
+    match world.apply(begin).outcome {
+        Ok(Reply::Number(job)) => job,
+        other => unreachable!("{other:?}"),
+    }
+}

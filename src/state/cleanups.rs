@@ -1,0 +1,154 @@
+//! Deleted accounts whose data is not all removed yet.
+//!
+//! An account can be in a million rosters and rooms, too many for one log entry. Its deletion is still
+//! atomic: the first entry removes the account and one slice of its data, and records it here. Further
+//! entries remove the rest. Until they have, the name cannot be used again, so nobody inherits anything.
+
+use imbl::OrdSet;
+use serde::{Deserialize, Serialize};
+
+use super::encoding::{self, DecodeError};
+use super::{
+    Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal, users,
+};
+use crate::base::formats::Since;
+use crate::base::jid::Localpart;
+
+/// How many references to a deleted account one collection removes in one entry.
+pub const SLICE: usize = 500;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Removes the next slice of an account's data. It does nothing if none is left.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Continue(Localpart),
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Cleanups {
+    pending: OrdSet<Localpart>,
+}
+
+impl Cleanups {
+    /// An account that still has data.
+    pub fn next(&self) -> Option<&Localpart> {
+        self.pending.get_min()
+    }
+}
+
+/// What is left of the slice of one collection.
+#[derive(Debug)]
+pub(super) struct Slice {
+    left: usize,
+    is_cut_short: bool,
+}
+
+impl Slice {
+    /// Before format 3, one entry removes everything.
+    pub(super) fn new(cx: &Context) -> Self {
+        Self {
+            left: if cx.format >= 3 { SLICE } else { usize::MAX },
+            is_cut_short: false,
+        }
+    }
+
+    pub(super) fn unlimited() -> Self {
+        Self {
+            left: usize::MAX,
+            is_cut_short: false,
+        }
+    }
+
+    /// How many items [`Slice::take`] can look at.
+    pub(super) fn lookahead(&self) -> usize {
+        self.left.saturating_add(1)
+    }
+
+    /// The first `items`, until their weights use up the slice. Each weighs 1 plus its `extra`.
+    pub(super) fn take<T>(
+        &mut self,
+        items: impl IntoIterator<Item = T>,
+        extra: impl Fn(&T) -> usize,
+    ) -> Vec<T> {
+        let mut taken = Vec::new();
+        for item in items {
+            if self.left == 0 {
+                self.is_cut_short = true;
+                break;
+            }
+            self.left = self.left.saturating_sub(1 + extra(&item));
+            taken.push(item);
+        }
+        taken
+    }
+
+    /// Asks for another entry if something was left out.
+    pub(super) fn finish(self, account: &Localpart, mut output: Output) -> Output {
+        if self.is_cut_short {
+            output.effects.push(Effect::CleanupPending(account.clone()));
+        }
+        output
+    }
+}
+
+/// The names under which a command may create accounts.
+fn new_names(command: &super::Command) -> Vec<&Localpart> {
+    match command {
+        super::Command::Users(command) => match command {
+            users::Command::Create(new) => new.iter().map(|user| &user.username).collect(),
+            users::Command::Rename { to, .. } => vec![to],
+            users::Command::Put(new) => new.accounts.iter().map(|(name, _)| name).collect(),
+            users::Command::Renew(new) => new.people.iter().map(|one| &one.username).collect(),
+            _ => Vec::new(),
+        },
+        _ => Vec::new(),
+    }
+}
+
+pub(super) fn question(command: &super::Command) -> Option<Question> {
+    (!new_names(command).is_empty()).then_some(Question::PendingCleanups)
+}
+
+/// Refuses to reuse the name of an account that still has data.
+pub(super) fn check(command: &super::Command, facts: &Facts) -> Result<(), Refusal> {
+    let mut names = new_names(command).into_iter();
+    match names.find(|name| facts.is_cleanup_pending(name)) {
+        Some(name) => Err(Refusal::CleanupPending(name.to_string())),
+        None => Ok(()),
+    }
+}
+
+impl Collection for Cleanups {
+    type Command = Command;
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::PendingCleanups => Answer::Names(self.pending.clone()),
+            _ => Answer::Unknown,
+        }
+    }
+
+    fn execute(&mut self, _: &Context, command: Command, _: &Facts) -> Result<Output, Refusal> {
+        let Command::Continue(account) = command;
+        let pending = self.pending.remove(&account);
+        Ok(pending.map_or_else(Output::default, |account| {
+            Output::with_effect(Effect::CleanupContinued(account))
+        }))
+    }
+
+    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+        if let Effect::CleanupPending(account) = effect {
+            self.pending.insert(account);
+        }
+        Output::default()
+    }
+
+    fn records(&self) -> Records<'_> {
+        Box::new(self.pending.iter().map(encoding::record))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        self.pending.insert(encoding::decode(record)?);
+        Ok(())
+    }
+}
