@@ -17,7 +17,7 @@ SERVICE = f"conference.{DOMAIN}"
 
 def leader(nodes):
     def leads(node):
-        return "hearth_raft_is_leader 1" in requests.get(f"{node.url}/metrics", headers={"Authorization": SECRET}, timeout=PATIENCE).text
+        return "hearth_raft_is_leader 1" in requests.get(f"{node.url}/metrics", headers={"Authorization": SECRET}, timeout=PATIENCE).text.splitlines()
 
     return eventually(lambda: next((node for node in nodes if leads(node)), None), "a leader")
 

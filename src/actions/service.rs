@@ -12,6 +12,7 @@ use crate::config::Config;
 use crate::raft::backup::Backups;
 use crate::raft::{ArchiveIndex, LedgerReader};
 use crate::state::audit::NewEntry;
+use crate::state::quotas::QuotaLimits;
 use crate::state::{
     Authority, Command, Precondition, Proposal, Refusal, Reply, RequestId, State, TagKey,
 };
@@ -165,6 +166,7 @@ impl Service {
         let proposal = Proposal {
             precondition,
             authority: caller.authority.clone(),
+            quotas: QuotaLimits::default(),
             ..self.remembered(caller.key, Some(entry), command)
         };
         Ok(self.write(caller, proposal).await??)
@@ -182,6 +184,7 @@ impl Service {
     ) -> Result<Reply, ServiceError> {
         let proposal = Proposal {
             authority: caller.authority.clone(),
+            quotas: QuotaLimits::default(),
             ..self.remembered(None, None, command)
         };
         Ok(self.write(caller, proposal).await??)
@@ -260,6 +263,7 @@ impl Service {
             at: Timestamp::now(),
             domain: self.domain().clone(),
             audit,
+            quotas: super::quotas::limits_for(&self.local(), &command),
             command,
             precondition: None,
             authority: Authority::Full,

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::state::budget::{Budget, Cost};
 use crate::state::jobs::Request;
 use crate::state::{
-    Command, LogEntry, Outcome, Proposal, Reply, State, cleanups, encoding::DecodeError, users,
+    Command, LogEntry, Outcome, Proposal, Reply, State, encoding::DecodeError, users,
 };
 
 use super::{Caller, Service, ServiceError};
@@ -141,18 +141,5 @@ impl Service {
             tracing::debug!(%error, "the leader will remove the rest of a deleted user's data");
         }
         Ok(outcome)
-    }
-
-    /// Removes what deleted accounts have left behind, one log entry at a time. The node that deletes an
-    /// account does this before it answers, and the leader does it in case that node has died.
-    ///
-    /// # Errors
-    /// The cluster cannot answer.
-    pub async fn finish_cleanups(&self) -> Result<(), ServiceError> {
-        while let Some(account) = self.local().cleanups.next().cloned() {
-            let next = Command::Cleanups(cleanups::Command::Continue(account));
-            self.act_repeatedly(next).await?;
-        }
-        Ok(())
     }
 }

@@ -69,6 +69,7 @@ pub fn encode<G: RaftClient>(
         command,
         precondition: None,
         authority: Authority::Full,
+        quotas: Default::default(),
     };
     let entry = LogEntry {
         format: format.unwrap_or_else(|| state.nodes.format()),

@@ -40,6 +40,7 @@ mod pages;
 mod permission;
 mod pubsub;
 mod question;
+mod quotas;
 mod request;
 mod rights;
 mod room;

@@ -18,7 +18,7 @@ use super::permission::{Need, read, write};
 use super::request::Call;
 use super::{
     about, announce, audit, cluster, directory, files, find, group, groups, import, jobs, keys,
-    node, overview, pubsub, room, rooms, sessions, settings, staff, user, users, webhooks,
+    node, overview, pubsub, quotas, room, rooms, sessions, settings, staff, user, users, webhooks,
 };
 
 /// A page below the frame that all have.
@@ -163,6 +163,7 @@ pub const PAGES: &[Page] = &[
     page!("pubsub" in "rooms", read(PubSub); pubsub::show, pubsub::act),
     page!("users" in "users", read(Users); users::show),
     page!("files" in "users", read(Users); files::show, files::act),
+    page!("quotas" in "users", read(Users); quotas::show),
     page!("new-user" in "users", write(Users); users::new, users::create),
     page!("user-list" in "users", write(Users); staff::show, staff::act, staff::take),
     page!("user" in "users", read(Users); user::show, user::act),

@@ -20,7 +20,7 @@ use super::pages::{Done, Shown};
 use super::permission::Tab;
 use super::request::Call;
 use super::words::{number, time};
-use super::{audit, changed, contacts, devices, files, pubsub, rights, sessions, users};
+use super::{audit, changed, contacts, devices, files, pubsub, quotas, rights, sessions, users};
 
 /// How many rooms are shown.
 const SHOWN_MAX: usize = 200;
@@ -35,6 +35,7 @@ const TABS: &[Tab] = &[
     ("vcard", "vCard", Area::Users),
     (pubsub::TAB, "Published", Area::PubSub),
     (files::TAB, "Files", Area::Users),
+    (quotas::TAB, "Quotas", Area::Users),
     ("rights", "Rights", Area::Keys),
     ("history", "History", Area::Audit),
 ];
@@ -62,6 +63,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         "vcard" => vcard(call, &name).await?,
         pubsub::TAB => pubsub::of_user(call, &name).await?,
         files::TAB => files::of_user(call, &name).await,
+        quotas::TAB => quotas::of_user(call, &name),
         "rights" => rights::of_user(call, &name, user),
         "history" => audit::about(call, &name).await?,
         _ => profile(call, &name, user),

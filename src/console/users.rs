@@ -65,6 +65,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             (search(call, "users", "Part of a name or mail address"))
             (listing.news())
             a.button href="files" { "Uploaded files" }
+            a.button href="quotas" { "Quotas" }
             @if call.may_open("new-user") {
                 a.button.end href="user-list" { "Import a list" }
                 a.button href="new-user" { "New user" }

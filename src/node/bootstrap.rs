@@ -116,6 +116,7 @@ async fn propose(parts: &Dependencies, command: Command) -> Result<(), ServiceEr
         command,
         precondition: None,
         authority: Authority::Full,
+        quotas: Default::default(),
     };
     parts.proposer.propose(proposal).await??;
     Ok(())

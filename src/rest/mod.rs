@@ -33,6 +33,7 @@ mod people;
 mod privacy;
 mod properties;
 mod pubsub;
+mod quotas;
 mod rights;
 mod rooms;
 mod rosters;

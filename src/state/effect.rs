@@ -144,6 +144,11 @@ pub enum Effect {
         from: Jid,
         last: u64,
     },
+    /// A room or node has sent messages on behalf of a user, which count towards the daily quota.
+    MessagesCharged {
+        user: Localpart,
+        bytes: u64,
+    },
     /// Sessions are sent messages from the archive.
     MessagesDelivered {
         to: Vec<Jid>,
@@ -247,6 +252,7 @@ impl Effect {
             | Self::MessagesDelivered { .. } => &[Sessions],
             Self::MessageRouted { .. }
             | Self::SessionAvailable(_)
+            | Self::MessagesCharged { .. }
             | Self::MessagesReceived { .. } => &[Messages],
             Self::Audited(_) => &[Audit],
             Self::Touched(_) => &[Changes],
@@ -268,6 +274,7 @@ impl Effect {
             | Self::RoomMessageErased { .. }
             | Self::MessagesAccepted { .. }
             | Self::MessagesDelivered { .. }
+            | Self::MessagesCharged { .. }
             | Self::MessagesReceived { .. } => true,
             _ => false,
         }

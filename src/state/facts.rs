@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::devices::Shown;
 use super::groups::{Group, Ties};
 use super::keys::Key;
+use super::quotas::{DailyUsage, QuotaLimits};
 use super::rooms::{Address, Room};
 use super::sessions::Session;
 use super::users::User;
@@ -60,6 +61,8 @@ pub enum Question {
     IsAdminGroup(String),
     /// What new accounts are told.
     Welcome,
+    /// The message bytes that this user has sent.
+    DailyUsage(Localpart),
     /// The deleted accounts that still have data.
     PendingCleanups,
 }
@@ -82,6 +85,7 @@ impl Question {
                 CollectionId::Properties
             }
             Self::PendingCleanups => CollectionId::Cleanups,
+            Self::DailyUsage(_) => CollectionId::Messages,
             Self::Key(_) => CollectionId::Keys,
             Self::TokenCounts(..) => CollectionId::Devices,
             Self::Content(item) => item.collection(),
@@ -105,6 +109,7 @@ pub enum Answer {
     Key(Option<Arc<Key>>),
     Content(Option<Vec<u8>>),
     Text(Option<String>),
+    DailyUsage(DailyUsage),
     Names(imbl::OrdSet<Localpart>),
     /// The question was for another collection.
     Unknown,
@@ -112,21 +117,34 @@ pub enum Answer {
 
 /// The answers to the questions of one command.
 #[derive(Debug, Default)]
-pub struct Facts(Vec<(Question, Answer)>);
+pub struct Facts {
+    answers: Vec<(Question, Answer)>,
+    /// The limits that the command's log entry carries.
+    pub(super) quotas: QuotaLimits,
+}
+
+impl From<QuotaLimits> for Facts {
+    fn from(quotas: QuotaLimits) -> Self {
+        let answers = Vec::new();
+        Self { answers, quotas }
+    }
+}
 
 impl Extend<(Question, Answer)> for Facts {
     fn extend<T: IntoIterator<Item = (Question, Answer)>>(&mut self, answers: T) {
-        self.0.extend(answers);
-        self.0
+        self.answers.extend(answers);
+        self.answers
             .sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
     }
 }
 
 impl Facts {
     fn get(&self, question: &Question) -> &Answer {
-        let found = self.0.binary_search_by(|(asked, _)| asked.cmp(question));
+        let found = self
+            .answers
+            .binary_search_by(|(asked, _)| asked.cmp(question));
         debug_assert!(found.is_ok(), "{question:?} is used but was not asked");
-        found.map_or(&Answer::Unknown, |at| &self.0[at].1)
+        found.map_or(&Answer::Unknown, |at| &self.answers[at].1)
     }
 
     pub(super) fn is(&self, question: &Question) -> bool {
@@ -224,6 +242,13 @@ impl Facts {
 
     pub fn is_cleanup_pending(&self, account: &Localpart) -> bool {
         matches!(self.get(&Question::PendingCleanups), Answer::Names(all) if all.contains(account))
+    }
+
+    pub fn daily_usage(&self, user: &Localpart) -> DailyUsage {
+        match self.get(&Question::DailyUsage(user.clone())) {
+            Answer::DailyUsage(usage) => *usage,
+            _ => DailyUsage::default(),
+        }
     }
 
     pub fn is_up(&self, node: Uuid, incarnation: u64) -> bool {

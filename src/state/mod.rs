@@ -83,6 +83,7 @@ mod multimap;
 mod ownership;
 mod precondition;
 mod proposal;
+pub mod quotas;
 mod refusal;
 mod replicated_state;
 pub mod requests;

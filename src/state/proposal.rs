@@ -5,8 +5,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::encoding::{self, DecodeError};
+use super::quotas::QuotaLimits;
 use super::{Authority, Command, Precondition, audit};
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 use crate::base::jid::Domain;
 
 /// Names a request, so that a retry of it is not executed again.
@@ -34,6 +36,9 @@ pub struct Proposal {
     /// The command is executed only if this is true then.
     pub precondition: Option<Box<Precondition>>,
     pub authority: Authority,
+    /// The limits of the account that pays for the command.
+    #[serde(with = "Since::<3>")]
+    pub quotas: QuotaLimits,
 }
 
 /// A proposal as the log has it.

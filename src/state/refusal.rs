@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files;
 use super::pubsub::Fault;
+use super::quotas::QuotaExceeded;
 use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart};
 use crate::base::scopes::Scope;
@@ -172,4 +173,7 @@ pub enum Refusal {
     #[error("the data of the deleted user {0} is still being removed; try again in a few seconds")]
     #[serde(serialize_with = "Since::<3>::variant")]
     CleanupPending(String),
+    #[error(transparent)]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    QuotaExceeded(#[from] QuotaExceeded),
 }

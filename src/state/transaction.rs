@@ -111,6 +111,7 @@ impl Transaction {
             command,
             precondition,
             authority,
+            quotas,
         } = entry.proposal;
         let questions = questions(&command, &authority, precondition.as_deref(), &domain);
         Ok(Self {
@@ -123,7 +124,7 @@ impl Transaction {
             id,
             fingerprint,
             questions,
-            facts: Facts::default(),
+            facts: Facts::from(quotas),
             command: Some(command),
             precondition,
             authority,

@@ -27,6 +27,14 @@ pub fn measure(table: &mut Table) {
     let directory = super::room();
     let node = unlimited(&directory.path().join("data"));
     create_users(&node.client().json(), 1 + INVITEES);
+    for quota in ["rooms", "muc.bytes", "pubsub.affiliations"] {
+        let property = format!(r#"{{"key":"xmpp.quota.{quota}","value":"-1"}}"#);
+        let set = node
+            .client()
+            .json()
+            .body("POST", "/system/properties", &property);
+        set.is(201);
+    }
     let Measured { pid, server } = Measured::node(&node);
     runtime().block_on(async {
         let client = Client::log_in(&server, 0).await.expect("a login");
@@ -34,7 +42,8 @@ pub fn measure(table: &mut Table) {
         user.rooms().await;
         user.pubsub().await;
         user.largest("elements in a message", 8000, message).await;
-        user.largest("bookmarks stored at once", 1000, bookmarks).await;
+        user.largest("bookmarks stored at once", 1000, bookmarks)
+            .await;
         user.leave_many_rooms().await;
     });
 }
@@ -48,29 +57,55 @@ struct User<'t> {
 impl User<'_> {
     async fn rooms(&mut self) {
         assert!(self.send(&enter("hall")).await, "the room is created");
-        self.largest("invitations", ITEMS_MAX, |count| invite(count, 0)).await;
+        self.largest("invitations", ITEMS_MAX, |count| invite(count, 0))
+            .await;
         let long = |count| invite(count, 30_000);
-        self.largest("invitations with a long reason", ITEMS_MAX, long).await;
-        self.largest("new members of a room", ITEMS_MAX, |count| members(0..count)).await;
+        self.largest("invitations with a long reason", ITEMS_MAX, long)
+            .await;
+        self.largest("new members of a room", ITEMS_MAX, |count| {
+            members(0..count)
+        })
+        .await;
         for first in (0..19_000).step_by(1000) {
-            assert!(self.send(&members(first..first + 1000)).await, "members are added");
+            assert!(
+                self.send(&members(first..first + 1000)).await,
+                "members are added"
+            );
         }
-        let destroy = iq(&room("hall"), &format!("<query xmlns='{MUC}#owner'><destroy/></query>"));
-        assert!(self.report("destroying a room with 19,000 members", &destroy).await);
+        let destroy = iq(
+            &room("hall"),
+            &format!("<query xmlns='{MUC}#owner'><destroy/></query>"),
+        );
+        assert!(
+            self.report("destroying a room with 19,000 members", &destroy)
+                .await
+        );
     }
 
     async fn pubsub(&mut self) {
-        assert!(self.send(&pubsub("", "<create node='n'/>")).await, "the node is created");
+        assert!(
+            self.send(&pubsub("", "<create node='n'/>")).await,
+            "the node is created"
+        );
         let affiliations = |people| node_list("affiliation", "member", people);
         let subscriptions = |people| node_list("subscription", "subscribed", people);
-        self.largest("pubsub affiliations", ITEMS_MAX, |count| affiliations(0..count)).await;
-        self.largest("pubsub subscriptions", ITEMS_MAX, |count| subscriptions(0..count)).await;
+        self.largest("pubsub affiliations", ITEMS_MAX, |count| {
+            affiliations(0..count)
+        })
+        .await;
+        self.largest("pubsub subscriptions", ITEMS_MAX, |count| {
+            subscriptions(0..count)
+        })
+        .await;
         for first in (0..9900).step_by(900) {
             let both = affiliations(first..first + 900) + &subscriptions(first..first + 900);
             assert!(self.send(&both).await, "the node takes them");
         }
         let delete = pubsub("#owner", "<delete node='n'/>");
-        assert!(self.report("deleting a node with 9,900 subscribed members", &delete).await);
+        assert!(
+            self.report("deleting a node with 9,900 subscribed members", &delete)
+                .await
+        );
     }
 
     async fn leave_many_rooms(&mut self) {
@@ -79,13 +114,21 @@ impl User<'_> {
             count += 1;
         }
         let meter = Meter::start(self.pid).await;
-        self.client.send("</stream:stream>").await.expect("the stream ends");
-        meter.report(&format!("leaving {count} rooms at once"), self.table).await;
+        self.client
+            .send("</stream:stream>")
+            .await
+            .expect("the stream ends");
+        meter
+            .report(&format!("leaving {count} rooms at once"), self.table)
+            .await;
     }
 
     /// Reports the stanza with the most items that the node accepts, to within a tenth.
     async fn largest(&mut self, what: &str, mut count: usize, stanza: impl Fn(usize) -> String) {
-        while !self.report(&format!("{count} {what}"), &stanza(count)).await {
+        while !self
+            .report(&format!("{count} {what}"), &stanza(count))
+            .await
+        {
             count = count * 9 / 10;
             assert!(count > 0, "the node accepts no {what}");
         }
@@ -102,8 +145,16 @@ impl User<'_> {
 
     /// Whether the stanza gets no error.
     async fn send(&mut self, stanza: &str) -> bool {
-        let ping = iq_of("get", &format!("conference.{DOMAIN}"), "last", "<ping xmlns='urn:xmpp:ping'/>");
-        let answers = self.client.ask(&format!("{stanza}{ping}"), "id='last'").await;
+        let ping = iq_of(
+            "get",
+            &format!("conference.{DOMAIN}"),
+            "last",
+            "<ping xmlns='urn:xmpp:ping'/>",
+        );
+        let answers = self
+            .client
+            .ask(&format!("{stanza}{ping}"), "id='last'")
+            .await;
         let answers = answers.expect("an answer");
         let before_ping = &answers[..answers.rfind("<iq").unwrap_or_default()];
         !before_ping.contains("type='error'")
@@ -122,7 +173,11 @@ impl Meter {
         sleep(Duration::from_millis(100)).await;
         fs::write(format!("/proc/{pid}/clear_refs"), "5").expect("the peak memory is reset");
         let (cpu_ns, memory) = (cpu_ns(pid), peak_memory(pid));
-        Self { pid, cpu_ns, memory }
+        Self {
+            pid,
+            cpu_ns,
+            memory,
+        }
     }
 
     /// Waits first for what the node does after it has answered.
@@ -130,8 +185,18 @@ impl Meter {
         sleep(Duration::from_millis(300)).await;
         let cpu = cpu_ns(self.pid).saturating_sub(self.cpu_ns) as f64 / 1e6;
         let memory = peak_memory(self.pid).saturating_sub(self.memory) as f64 / f64::from(1 << 20);
-        table.figure(&format!("{what}: CPU"), cpu, " ms", Target::AtMost(CPU_MAX_MS));
-        table.figure(&format!("{what}: memory"), memory, " MiB", Target::AtMost(MEMORY_MAX_MIB));
+        table.figure(
+            &format!("{what}: CPU"),
+            cpu,
+            " ms",
+            Target::AtMost(CPU_MAX_MS),
+        );
+        table.figure(
+            &format!("{what}: memory"),
+            memory,
+            " MiB",
+            Target::AtMost(MEMORY_MAX_MIB),
+        );
     }
 }
 
@@ -162,20 +227,33 @@ fn iq(to: &str, payload: &str) -> String {
 }
 
 fn enter(name: &str) -> String {
-    format!("<presence to='{}/me'><x xmlns='{MUC}'/></presence>", room(name))
+    format!(
+        "<presence to='{}/me'><x xmlns='{MUC}'/></presence>",
+        room(name)
+    )
 }
 
 fn invite(count: usize, reason: usize) -> String {
     let invite = |n: usize| format!("<invite to='{}@{DOMAIN}/{n}'/>", user(1 + n % INVITEES));
     let others: String = (1..count).map(invite).collect();
-    let first = format!("<invite to='{}@{DOMAIN}'><reason>{}</reason></invite>", user(1), ">".repeat(reason));
-    format!("<message to='{}'><x xmlns='{MUC}#user'>{first}{others}</x></message>", room("hall"))
+    let first = format!(
+        "<invite to='{}@{DOMAIN}'><reason>{}</reason></invite>",
+        user(1),
+        ">".repeat(reason)
+    );
+    format!(
+        "<message to='{}'><x xmlns='{MUC}#user'>{first}{others}</x></message>",
+        room("hall")
+    )
 }
 
 fn members(people: Range<usize>) -> String {
     let item = |n| format!("<item jid='m{n}@{DOMAIN}' affiliation='member'/>");
     let items: String = people.map(item).collect();
-    iq(&room("hall"), &format!("<query xmlns='{MUC}#admin'>{items}</query>"))
+    iq(
+        &room("hall"),
+        &format!("<query xmlns='{MUC}#admin'>{items}</query>"),
+    )
 }
 
 fn pubsub(suffix: &str, request: &str) -> String {
@@ -192,11 +270,18 @@ fn node_list(kind: &str, value: &str, people: Range<usize>) -> String {
 fn message(count: usize) -> String {
     let elements = "<p:a/>".repeat(count);
     let namespace = "urn:example:namespace";
-    format!("<message to='{}@{DOMAIN}' xmlns:p='{namespace}'><body>hi</body>{elements}</message>", user(1))
+    format!(
+        "<message to='{}@{DOMAIN}' xmlns:p='{namespace}'><body>hi</body>{elements}</message>",
+        user(1)
+    )
 }
 
 fn bookmarks(count: usize) -> String {
-    let list: String = (0..count).map(|n| format!("<conference jid='{n}@c.{DOMAIN}'/>")).collect();
-    let query = format!("<query xmlns='jabber:iq:private'><storage xmlns='storage:bookmarks'>{list}</storage></query>");
+    let list: String = (0..count)
+        .map(|n| format!("<conference jid='{n}@c.{DOMAIN}'/>"))
+        .collect();
+    let query = format!(
+        "<query xmlns='jabber:iq:private'><storage xmlns='storage:bookmarks'>{list}</storage></query>"
+    );
     iq(&format!("{}@{DOMAIN}", user(0)), &query)
 }

@@ -191,6 +191,7 @@ impl Log {
             command,
             precondition: None,
             authority: Authority::Full,
+            quotas: Default::default(),
         };
         self.proposer
             .propose(proposal)

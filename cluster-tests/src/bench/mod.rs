@@ -9,6 +9,7 @@ pub mod contenders;
 mod creation;
 mod devices;
 mod directory;
+mod entries;
 mod etcd;
 mod failover;
 mod files;
@@ -106,6 +107,9 @@ pub fn run(plan: &Plan) {
     }
     if plan.names("releases") {
         releases::measure(plan, &mut table);
+    }
+    if plan.names("entries") {
+        entries::measure(&mut table);
     }
     if plan.names("files") {
         files::measure(plan, &mut table);

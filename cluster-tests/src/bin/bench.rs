@@ -2,7 +2,7 @@
 //!
 //! `bench [MEASURE…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`;
 //! measures are `get`, `lists`, `write`, `create`, `million`, `backup`, `xmpp`, `logins`; none named is
-//! all of these. Of readers of the feed: `changes`. Of clients: `publish`, `files`. Of moving in:
+//! all of these. Of readers of the feed: `changes`. Of clients: `publish`, `files`, `entries`. Of moving in:
 //! `import`, `directory`, `jobs`. Of a cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`; of
 //! its clients: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`. Beside the release in
 //! `HEARTH_BEFORE`: `releases`.

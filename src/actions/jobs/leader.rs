@@ -70,6 +70,8 @@ impl Service {
         drop(state);
         let is_any = !changes.is_empty();
         for change in changes {
+            // The next line may reuse the name of an account that the last one has deleted.
+            self.finish_cleanups().await?;
             self.act_repeatedly(Command::Jobs(change)).await?;
         }
         Ok(is_any)

@@ -61,6 +61,7 @@ impl<'s> Simulation<'s> {
                 command: request.command,
                 precondition: request.precondition,
                 authority: self.caller.authority.clone(),
+                quotas: Default::default(),
             };
             if let Ok(Err(refusal)) = self.service.write(&self.caller, proposal).await {
                 return Some(refusal);

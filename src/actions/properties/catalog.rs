@@ -9,6 +9,7 @@ use super::property::{AnyProperty, Property};
 use super::types::{Choice, Flag, Integer, List, OptionalFlag, Text};
 use crate::base::secrets::{DEFAULT_ITERATIONS, ITERATIONS};
 use crate::state::properties as stored;
+use crate::state::quotas::Quota;
 
 /// Each entry is a doc comment, which the console shows, and `NAME: Type = key, type;`. Options of
 /// [`Property`] can follow the type.
@@ -272,4 +273,21 @@ properties! {
     LDAP_LEAVERS_PERCENT: Integer<u8> = "ldap.leavers.percent", Integer::new(10, 0..=100).clamped();
     /// Days until the account of a user who left the directory is deleted; 0 keeps it, locked.
     LDAP_REMOVAL_DAYS: Integer<u32> = "ldap.removal.days", days(30);
+
+    // Per-account quotas
+
+    /// The most rooms that one account can create; -1 means unlimited.
+    QUOTA_ROOMS: Integer<i64> = Quota::Rooms.property(), or_unlimited(250);
+    /// The most bytes of room settings and affiliations that one account can store; -1 means unlimited.
+    QUOTA_MUC_BYTES: Integer<i64> = Quota::MucBytes.property(), or_unlimited(16 << 20);
+    /// The most nodes that one account can create at the pubsub service; -1 means unlimited.
+    QUOTA_PUBSUB_NODES: Integer<i64> = Quota::PubSubNodes.property(), or_unlimited(1000);
+    /// The most bytes that one account can store in pubsub and PEP nodes; -1 means unlimited.
+    QUOTA_PUBSUB_BYTES: Integer<i64> = Quota::PubSubBytes.property(), or_unlimited(64 << 20);
+    /// The most pubsub affiliations and subscriptions that one account can create; -1 means unlimited.
+    QUOTA_PUBSUB_AFFILIATIONS: Integer<i64> = Quota::PubSubAffiliations.property(), or_unlimited(50_000);
+    /// The most bytes of contacts and pending subscription requests of one account; -1 means unlimited.
+    QUOTA_ROSTER_BYTES: Integer<i64> = Quota::RosterBytes.property(), or_unlimited(16 << 20);
+    /// The most message bytes that one account can send in a day (UTC); -1 means unlimited.
+    QUOTA_MESSAGE_BYTES: Integer<i64> = Quota::MessageBytes.property(), or_unlimited(256 << 20);
 }

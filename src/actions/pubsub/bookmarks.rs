@@ -106,6 +106,7 @@ impl Service {
             settings: Vec::new(),
             limits,
         };
+        self.check_revision(&state, user, &revision)?;
         let command = Private::Split(split(user, new.rest, revision));
         self.act_alone(Command::Private(command)).await.map(drop)
     }

@@ -14,6 +14,7 @@ mod next;
 mod personal;
 mod properties;
 mod pubsub;
+mod quotas;
 mod rights;
 mod rooms;
 mod services;
@@ -40,6 +41,7 @@ pub static RESOURCES: &[&Resource] = &[
     &sessions::SESSIONS,
     &messages::MESSAGES,
     &files::FILES,
+    &quotas::QUOTAS,
     &properties::PROPERTIES_OF_SYSTEM,
     &jobs::JOBS,
     &keys::API_KEYS,

@@ -165,6 +165,7 @@ fn set(value: &str) -> Proposal {
         command,
         precondition: None,
         authority: Authority::Full,
+        quotas: Default::default(),
     }
 }
 

@@ -30,6 +30,7 @@ mod nodes;
 mod occupants;
 mod properties;
 mod pubsub;
+mod quotas;
 mod rooms;
 mod rosters;
 mod services;
@@ -60,6 +61,7 @@ pub use nodes::{ClusterNode, ClusterNodes, Clustering};
 pub use occupants::{Occupant, Occupants, Participant, Participants, RoomMessage, RoomMessages};
 pub use properties::{Properties, Property};
 pub use pubsub::{PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
+pub use quotas::{QuotaUsage, QuotaUsages};
 pub use rooms::{ChatRoom, ChatRooms, RoomResult, RoomResults};
 pub use rosters::{Roster, RosterItem};
 pub use services::{ChatService, ChatServices};
@@ -84,6 +86,8 @@ pub fn own_schemas() -> Schemas {
         PubSubItems,
         PubSubNode,
         PubSubNodes,
+        QuotaUsage,
+        QuotaUsages,
         SharedGroup,
         SharedGroups,
         UploadedFile,

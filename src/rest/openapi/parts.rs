@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::rest::routes::Parameter;
 
 /// What a name in a path stands for, with an example.
-const NAMES: [(&str, &str, &str); 16] = [
+const NAMES: [(&str, &str, &str); 17] = [
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
     ("groupname", "A group; letter case matters", "Night Shift"),
@@ -27,6 +27,7 @@ const NAMES: [(&str, &str, &str); 16] = [
     ("id", "The number of a node", "3"),
     ("name", "An API key", "portal"),
     ("webhook", "The `id` of a webhook", "1048640"),
+    ("quota", "A quota, as `GET /quotas` lists it", "rooms"),
     ("job", "The `id` of a job", "1048777"),
     (
         "owner",

@@ -6,6 +6,7 @@
 mod endpoint;
 mod find;
 mod pubsub;
+mod quotas;
 mod rooms;
 mod system;
 mod users;
@@ -44,8 +45,13 @@ impl Base {
 
     pub fn routes(self) -> impl Iterator<Item = &'static Route> {
         let tables = match self {
-            Self::Openfire => [users::ROUTES, rooms::ROUTES, system::ROUTES],
-            Self::Hearth => [users::OWN_ROUTES, pubsub::OWN_ROUTES, system::OWN_ROUTES],
+            Self::Openfire => vec![users::ROUTES, rooms::ROUTES, system::ROUTES],
+            Self::Hearth => vec![
+                users::OWN_ROUTES,
+                pubsub::OWN_ROUTES,
+                quotas::OWN_ROUTES,
+                system::OWN_ROUTES,
+            ],
         };
         tables.into_iter().flatten()
     }

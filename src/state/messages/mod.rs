@@ -12,6 +12,7 @@ mod erased;
 mod erasure;
 mod groupchat;
 mod message;
+mod metering;
 mod restore;
 #[cfg(test)]
 mod tests;
@@ -25,9 +26,10 @@ use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
+use super::quotas::{DailyUsage, Quota, message_cost};
 use super::{
-    Collection, Context, Effect, Event, Facts, Ledger, LedgerPut, Mark, Output, Question, Records,
-    Refusal,
+    Answer, Collection, Context, Effect, Event, Facts, Ledger, LedgerPut, Mark, Output, Question,
+    Records, Refusal,
 };
 use crate::base::clock::Timestamp;
 use crate::base::formats::{self, Since};
@@ -86,6 +88,8 @@ pub struct Messages {
     /// since.
     unread: OrdMap<Localpart, u64>,
     restored: Option<restore::Progress>,
+    /// For the daily quota.
+    sent: OrdMap<Localpart, DailyUsage>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -116,6 +120,8 @@ enum Record {
     /// A page of [`Erased`].
     #[serde(serialize_with = "Since::<2>::variant")]
     Erased((u64, erased::Page)),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Sent((Localpart, DailyUsage)),
 }
 
 impl Messages {
@@ -188,6 +194,9 @@ impl Messages {
         }
         let mut output = Output::default();
         let mut last = sender.last_message;
+        let username = from.node().unwrap_or_default();
+        let sent_before = self.daily_usage(username).bytes_at(cx.at);
+        let mut sent_today = sent_before;
         for new in messages {
             if new.number <= last {
                 continue;
@@ -199,12 +208,15 @@ impl Messages {
                 stanza: Arc::clone(&new.stanza),
                 handling: new.handling,
             };
-            let sent = match new.room {
+            let total = sent_today.saturating_add(message_cost(&message));
+            let allowed = facts.quotas.check(Quota::MessageBytes, sent_today, total);
+            let sent = allowed.and_then(|()| match new.room {
                 Some(_) => self.send_to_room(cx, facts, sender, &new, history),
                 None => self.deliver(cx, &message, facts),
-            };
+            });
             match sent {
                 Ok(mut delivered) => {
+                    sent_today = total;
                     self.sign(cx, from, &new, &mut delivered.ledger);
                     output.append(delivered);
                 }
@@ -214,6 +226,9 @@ impl Messages {
                     refusal,
                 }),
             }
+        }
+        if let Some(user) = from.bare.localpart() {
+            self.charge(cx, user, sent_today - sent_before);
         }
         if last > sender.last_message {
             output.effects.push(Effect::MessagesAccepted {
@@ -270,12 +285,16 @@ impl Messages {
         self.archives.delete(username);
         self.waiting.remove(username);
         self.unread.remove(username);
+        self.sent.remove(username);
     }
 
     fn rename(&mut self, from: &Localpart, to: &Localpart) {
         self.archives.rename(from, to);
         if let Some(messages) = self.waiting.remove(from) {
             self.waiting.insert(to.clone(), messages);
+        }
+        if let Some(sent) = self.sent.remove(from) {
+            self.sent.insert(to.clone(), sent);
         }
         if let Some(unread) = self.unread.remove(from) {
             self.unread.insert(to.clone(), unread);
@@ -306,6 +325,13 @@ impl Collection for Messages {
         let questions = users.flat_map(about).chain(blocks);
         let questions = questions.chain(rooms.map(Question::Room));
         questions.chain([Question::Session(from.clone())]).collect()
+    }
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::DailyUsage(user) => Answer::DailyUsage(self.daily_usage(user)),
+            _ => Answer::Unknown,
+        }
     }
 
     fn execute(
@@ -350,6 +376,7 @@ impl Collection for Messages {
             Effect::MessagesReceived { user, messages } => {
                 self.drop_waiting(&user, |message| messages.contains(&message))
             }
+            Effect::MessagesCharged { user, bytes } => self.charge(cx, user, bytes),
             Effect::UserDeleted(name) => self.delete(&name),
             Effect::UserRenamed { from, to } => self.rename(&from, &to),
             _ => {}
@@ -378,7 +405,9 @@ impl Collection for Messages {
         let erased = self.erased.pages();
         let erased = erased.map(|(number, page)| Record::Erased((number, page.clone())));
         let records = ends.chain(waiting).chain(unread).chain(archives);
-        let records = records.chain(erased);
+        let sent = self.sent.iter();
+        let sent = sent.map(|(username, usage)| Record::Sent((username.clone(), *usage)));
+        let records = records.chain(erased).chain(sent);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -409,6 +438,7 @@ impl Collection for Messages {
             Record::Unread(username, count) => {
                 self.unread.insert(username, count);
             }
+            Record::Sent((username, usage)) => drop(self.sent.insert(username, usage)),
             Record::Archive(username, number) => self.archives.restore(username, number),
             Record::Erased((number, page)) => self.erased.restore(number, page),
         }

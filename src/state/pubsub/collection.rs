@@ -9,9 +9,11 @@ use super::config::{AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD};
 use super::node::StoredNode;
 use super::people::check_account;
 use super::{Address, Command, Host, Node, PubSub};
+use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::changes::{Kind, Touch, touches};
 use crate::state::encoding::{self, DecodeError};
+use crate::state::quotas;
 use crate::state::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
 
 #[derive(Serialize, Deserialize)]
@@ -19,10 +21,12 @@ enum Record {
     /// The number of the newest payload.
     Last(u64),
     Node(Address, Box<StoredNode>),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Charge(quotas::Record<Address>),
 }
 
 impl PubSub {
-    fn carry_out(
+    pub(super) fn carry_out(
         &mut self,
         cx: &Context,
         command: Command,
@@ -72,7 +76,8 @@ impl Collection for PubSub {
             return new.questions();
         }
         let user = command.by().and_then(|by| by.user.localpart());
-        user.map(Question::User).into_iter().collect()
+        let user = user.map(Question::User).into_iter();
+        user.chain(command.quota_question()).collect()
     }
 
     fn execute(
@@ -84,7 +89,7 @@ impl Collection for PubSub {
         let has_account = |name: &Localpart| facts.user(name).is_some();
         check_account(cx, command.by(), has_account)?;
         let Address { host, node } = command.address().clone();
-        let carry_out = |all: &mut Self| all.carry_out(cx, command, facts);
+        let carry_out = |all: &mut Self| all.execute_metered(cx, command, facts);
         if ![AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD].contains(&&*node) {
             return carry_out(self);
         }
@@ -95,6 +100,7 @@ impl Collection for PubSub {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.move_charges(&effect);
         let jid = |name| BareJid::new(Some(name), &cx.domain);
         match effect {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
@@ -144,12 +150,15 @@ impl Collection for PubSub {
         let nodes = nodes.map(|(address, node)| {
             Record::Node(address.clone(), Box::new(StoredNode::from(&**node)))
         });
-        let records = last.into_iter().chain(nodes);
+        // Charges come first, so that a node is not counted for its first owner when it is restored.
+        let charges = self.meter.charges.records().map(Record::Charge);
+        let records = last.into_iter().chain(charges).chain(nodes);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
+            Record::Charge(charge) => self.meter.charges.restore(charge),
             Record::Last(last) => self.last = last,
             Record::Node(address, node) => {
                 let node = Node::from(*node);

@@ -12,6 +12,7 @@ mod collection;
 mod command;
 pub mod config;
 mod fault;
+mod metering;
 mod news;
 mod node;
 mod people;
@@ -120,6 +121,7 @@ pub struct PubSub {
     usage: OrdMap<Host, Usage>,
     /// Which nodes name somebody. Derived from `nodes`.
     named: MultiMap<BareJid, Address>,
+    meter: metering::Meter,
 }
 
 impl PubSub {
@@ -215,6 +217,7 @@ impl PubSub {
             Some(node) => self.nodes.insert(address.clone(), Arc::clone(node)),
             None => self.nodes.remove(address),
         };
+        self.meter.changed(address, old.as_deref(), new.as_deref());
         let mut usage = self.usage(&address.host);
         if let Some(old) = &old {
             usage.nodes -= 1;

@@ -20,6 +20,7 @@ use crate::state::affiliations::Affiliate;
 use crate::state::changes::{Kind, Touch, differing, touches};
 use crate::state::cleanups::Slice;
 use crate::state::encoding::{self, DecodeError};
+use crate::state::quotas;
 use crate::state::{
     Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal,
 };
@@ -30,82 +31,12 @@ enum Record {
     Retired(Address),
     #[serde(serialize_with = "Since::<2>::variant")]
     Lost(Arc<Lost>),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Charge(quotas::Record<Address>),
 }
 
-impl Collection for Rooms {
-    type Command = Command;
-
-    fn questions(command: &Command) -> Vec<Question> {
-        let service = |address: &Address| Question::HasService(address.service.clone());
-        let about = |address, names: &[UserOrGroup]| {
-            let groups = names.iter().filter_map(UserOrGroup::question);
-            groups.chain([service(address)]).collect()
-        };
-        match command {
-            Command::Define(definition) => definition.questions().collect(),
-            Command::DefineEach(definitions) => {
-                definitions.iter().flat_map(Definition::questions).collect()
-            }
-            Command::Grant(grant) => about(&grant.address, &grant.names),
-            Command::Revoke { address, name, .. } => about(address, std::slice::from_ref(name)),
-            Command::Invite {
-                address, names, by, ..
-            } => {
-                let mut questions: Vec<_> = about(address, names);
-                if let Some((by, _)) = by {
-                    questions.extend(names.iter().filter_map(|name| name.blocks(by)));
-                }
-                questions
-            }
-            Command::Enter { address, entrant } => vec![
-                service(address),
-                Question::GroupsOf(entrant.session.bare.clone()),
-                Question::Session(entrant.session.clone()),
-            ],
-            Command::Register(Registration { address, user, .. }) => {
-                vec![service(address), Question::GroupsOf(user.clone())]
-            }
-            Command::Moderate { address, by, .. } => {
-                vec![service(address), Question::GroupsOf(by.bare.clone())]
-            }
-            Command::Configure {
-                address,
-                by: Some(by),
-                ..
-            }
-            | Command::Destroy {
-                address,
-                by: Some(by),
-                ..
-            }
-            | Command::SetVcard(NewVcard { address, by, .. }) => {
-                vec![service(address), Question::GroupsOf(by.clone())]
-            }
-            Command::Destroy { address, .. }
-            | Command::Configure { address, .. }
-            | Command::SetRole { address, .. }
-            | Command::Leave { address, .. } => vec![service(address)],
-            Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
-        }
-    }
-
-    fn answer(&self, question: &Question) -> Answer {
-        match question {
-            Question::Room(address) => {
-                Answer::Room(self.get(&address.service, &address.room).cloned())
-            }
-            _ => Answer::Unknown,
-        }
-    }
-
-    fn content(&self, item: &Item) -> Option<Vec<u8>> {
-        match item {
-            Item::Room(address) => Some(self.get(&address.service, &address.room)?.content()),
-            _ => None,
-        }
-    }
-
-    fn execute(
+impl Rooms {
+    pub(super) fn dispatch(
         &mut self,
         cx: &Context,
         command: Command,
@@ -172,8 +103,94 @@ impl Collection for Rooms {
             Command::SetVcard(new) => self.set_vcard(facts, new),
         }
     }
+}
+
+impl Collection for Rooms {
+    type Command = Command;
+
+    fn questions(command: &Command) -> Vec<Question> {
+        let service = |address: &Address| Question::HasService(address.service.clone());
+        let about = |address, names: &[UserOrGroup]| {
+            let groups = names.iter().filter_map(UserOrGroup::question);
+            groups.chain([service(address)]).collect()
+        };
+        let mut questions: Vec<Question> = match command {
+            Command::Define(definition) => definition.questions().collect(),
+            Command::DefineEach(definitions) => {
+                definitions.iter().flat_map(Definition::questions).collect()
+            }
+            Command::Grant(grant) => about(&grant.address, &grant.names),
+            Command::Revoke { address, name, .. } => about(address, std::slice::from_ref(name)),
+            Command::Invite {
+                address, names, by, ..
+            } => {
+                let mut questions: Vec<_> = about(address, names);
+                if let Some((by, _)) = by {
+                    questions.extend(names.iter().filter_map(|name| name.blocks(by)));
+                }
+                questions
+            }
+            Command::Enter { address, entrant } => vec![
+                service(address),
+                Question::GroupsOf(entrant.session.bare.clone()),
+                Question::Session(entrant.session.clone()),
+            ],
+            Command::Register(Registration { address, user, .. }) => {
+                vec![service(address), Question::GroupsOf(user.clone())]
+            }
+            Command::Moderate { address, by, .. } => {
+                vec![service(address), Question::GroupsOf(by.bare.clone())]
+            }
+            Command::Configure {
+                address,
+                by: Some(by),
+                ..
+            }
+            | Command::Destroy {
+                address,
+                by: Some(by),
+                ..
+            }
+            | Command::SetVcard(NewVcard { address, by, .. }) => {
+                vec![service(address), Question::GroupsOf(by.clone())]
+            }
+            Command::Destroy { address, .. }
+            | Command::Configure { address, .. }
+            | Command::SetRole { address, .. }
+            | Command::Leave { address, .. } => vec![service(address)],
+            Command::Expire(_) | Command::Retire(_) | Command::GiveUp(_) => Vec::new(),
+        };
+        questions.extend(command.quota_question());
+        questions
+    }
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::Room(address) => {
+                Answer::Room(self.get(&address.service, &address.room).cloned())
+            }
+            _ => Answer::Unknown,
+        }
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Room(address) => Some(self.get(&address.service, &address.room)?.content()),
+            _ => None,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        self.execute_metered(cx, command, facts)
+    }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        self.meter.charges.follow(&effect);
         let user = |name| Affiliate::User(BareJid::new(Some(&name), &cx.domain));
         match effect {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
@@ -257,13 +274,16 @@ impl Collection for Rooms {
         let retired = self.retired.iter().cloned().map(Record::Retired);
         let lost = self.lost.values().flat_map(OrdMap::values);
         let lost = lost.cloned().map(Record::Lost);
-        let records = rooms.chain(retired).chain(lost);
+        // Charges come first, so that a room is not counted for its first owner when it is restored.
+        let charges = self.meter.charges.records().map(Record::Charge);
+        let records = charges.chain(rooms).chain(retired).chain(lost);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
         match encoding::decode(record)? {
             Record::Retired(address) => drop(self.retired.insert(address)),
+            Record::Charge(charge) => self.meter.charges.restore(charge),
             Record::Lost(lost) => self.lose(Lost::clone(&lost)),
             Record::Room(address, stored) => {
                 let room = Room::from(*stored);

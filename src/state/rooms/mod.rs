@@ -14,6 +14,7 @@ mod grant;
 mod groups;
 mod invite;
 mod lost;
+mod metering;
 mod moderation;
 mod occupants;
 mod registration;
@@ -166,6 +167,7 @@ pub struct Rooms {
     by_session: MultiMap<u64, Address>,
     /// Rooms that wait for lost occupants, the oldest first.
     abandoned: OrdSet<(Timestamp, Address)>,
+    meter: metering::Meter,
 }
 
 impl Rooms {
@@ -254,6 +256,9 @@ impl Rooms {
         let rooms = self
             .services
             .get_or_insert_with(address.service.clone(), OrdMap::new);
+        if !rooms.contains_key(&address.room) {
+            self.meter.added(address, &room);
+        }
         let is_occupied = !room.occupants.is_empty();
         let old = rooms.insert(address.room.clone(), Arc::new(room));
         self.count += usize::from(old.is_none());
@@ -268,6 +273,7 @@ impl Rooms {
             self.services.remove(&address.service);
         }
         self.count -= 1;
+        self.meter.removed(address, &room);
         self.occupied -= usize::from(!room.occupants.is_empty());
         for affiliate in room.affiliations.affiliates() {
             self.by_affiliate.remove(affiliate, address);
@@ -361,11 +367,12 @@ impl Rooms {
         cause: &Cause,
         output: &mut Output,
     ) {
-        if let Some(old) = self.get(&address.service, &address.room) {
+        if let Some(old) = self.get(&address.service, &address.room).cloned() {
+            self.meter.changed(address, (&old, &room), &affiliates);
             if old.settings != room.settings {
                 events.push(RoomEvent::Configured(Arc::clone(&old.settings)));
             }
-            events.extend(outsiders(old, &room, &affiliates));
+            events.extend(outsiders(&old, &room, &affiliates));
         }
         for affiliate in affiliates {
             if room.affiliations.of(&affiliate).is_some() {

@@ -317,7 +317,11 @@ impl Rosters {
         let new = || Roster::new(index.add_roster(owner));
         let roster = self.by_owner.get_or_insert_with(owner.clone(), new);
         let was_known = roster.knows(contact);
+        let (old_contact, old_request) = roster.costs(contact);
         let result = change(roster);
+        let (new_contact, new_request) = roster.costs(contact);
+        roster.bytes = roster.bytes + new_contact - old_contact;
+        self.request_bytes.update(contact, old_request, new_request);
         match (was_known, roster.knows(contact)) {
             (false, true) => self.index.insert(contact, roster.number),
             (true, false) => self.index.remove(contact, roster.number),
@@ -337,6 +341,7 @@ impl Roster {
             contacts: OrdMap::new(),
             requests: OrdMap::new(),
             number,
+            bytes: 0,
         }
     }
 

@@ -8,6 +8,7 @@ pub mod arbitrary;
 mod change;
 mod exchange;
 mod index;
+mod metering;
 mod subscription;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
+use super::quotas::Tally;
 use super::{Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
 use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart};
@@ -171,6 +173,8 @@ struct Roster {
     /// Who has asked to see the user, and what the request said.
     requests: OrdMap<BareJid, Arc<str>>,
     number: RosterNumber,
+    /// The quota usage of `contacts`.
+    bytes: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -178,6 +182,8 @@ pub struct Rosters {
     by_owner: TrackedMap<Localpart, Roster>,
     /// Derived from `by_owner`.
     index: ContactIndex,
+    /// The quota usage of pending requests, by the JID of their sender. Derived from `by_owner`.
+    request_bytes: Tally,
 }
 
 impl Rosters {
@@ -202,37 +208,8 @@ impl Rosters {
     }
 }
 
-impl Collection for Rosters {
-    type Command = Command;
-
-    fn questions(command: &Command) -> Vec<Question> {
-        let Some((owner, contact)) = command.parties() else {
-            return change::owners(command).map(Question::User).collect();
-        };
-        let groups = command.groups().iter();
-        let mut questions: Vec<_> = groups
-            .map(|name| Question::HasTitle(name.to_string()))
-            .collect();
-        questions.push(Question::Shared {
-            user: owner.clone(),
-            other: contact.clone(),
-        });
-        questions.extend(owner.localpart().map(Question::User));
-        if let Some(name) = contact.local_user(&owner.to_domain()) {
-            let (by, who) = (contact.clone(), owner.clone().into());
-            questions.extend([Question::User(name), Question::IsBlocked { by, who }]);
-        }
-        questions
-    }
-
-    fn content(&self, item: &Item) -> Option<Vec<u8>> {
-        match item {
-            Item::Roster(owner) => Some(encoding::record(&self.of(owner).collect::<Vec<_>>())),
-            _ => None,
-        }
-    }
-
-    fn execute(&mut self, _: &Context, command: Command, facts: &Facts) -> Result<Output, Refusal> {
+impl Rosters {
+    fn dispatch(&mut self, command: Command, facts: &Facts) -> Result<Output, Refusal> {
         let Some((owner, contact)) = command.parties() else {
             return Ok(self.replace(command, facts));
         };
@@ -278,6 +255,46 @@ impl Collection for Rosters {
             }
             Command::Replace(_) => Ok(Output::default()),
         }
+    }
+}
+
+impl Collection for Rosters {
+    type Command = Command;
+
+    fn questions(command: &Command) -> Vec<Question> {
+        let Some((owner, contact)) = command.parties() else {
+            return change::owners(command).map(Question::User).collect();
+        };
+        let groups = command.groups().iter();
+        let mut questions: Vec<_> = groups
+            .map(|name| Question::HasTitle(name.to_string()))
+            .collect();
+        questions.push(Question::Shared {
+            user: owner.clone(),
+            other: contact.clone(),
+        });
+        questions.extend(owner.localpart().map(Question::User));
+        if let Some(name) = contact.local_user(&owner.to_domain()) {
+            let (by, who) = (contact.clone(), owner.clone().into());
+            questions.extend([Question::User(name), Question::IsBlocked { by, who }]);
+        }
+        questions
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Roster(owner) => Some(encoding::record(&self.of(owner).collect::<Vec<_>>())),
+            _ => None,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        self.execute_metered(cx, command, facts)
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {

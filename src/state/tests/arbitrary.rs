@@ -44,6 +44,7 @@ fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
         command,
         precondition: None,
         authority: Authority::Full,
+        quotas: Default::default(),
     }
 }
 

@@ -32,6 +32,7 @@ use crate::actions::visibility::may_know;
 use crate::base::jid::{BareJid, Jid};
 use crate::state::Refusal;
 use crate::state::pubsub::Host;
+use crate::state::quotas::{Quota, QuotaExceeded};
 
 /// What a request is answered: what stands in the result, if anything.
 pub type Answer = Result<Option<Element>, StanzaError>;
@@ -312,12 +313,22 @@ impl From<ServiceError> for StanzaError {
     }
 }
 
+/// Waiting helps only with the daily quota. The others need data to be deleted.
+fn over_quota(exceeded: &QuotaExceeded) -> StanzaError {
+    let error = match exceeded.quota {
+        Quota::MessageBytes => StanzaError::new(StanzaCondition::ResourceConstraint),
+        _ => StanzaError::new(StanzaCondition::PolicyViolation),
+    };
+    error.with_text(exceeded.to_string())
+}
+
 fn refused(refusal: &Refusal) -> StanzaError {
     let condition = match refusal {
         Refusal::PubSub(fault) => return (*fault).into(),
         Refusal::UserNotFound(_) | Refusal::SessionNotFound(_) | Refusal::ContactNotFound(_) => {
             StanzaCondition::ItemNotFound
         }
+        Refusal::QuotaExceeded(exceeded) => return over_quota(exceeded),
         Refusal::UserExists(_) => StanzaCondition::Conflict,
         Refusal::TooMany(_) | Refusal::RosterFull(_) => StanzaCondition::ResourceConstraint,
         // Of rooms: XEP-0045 §7.2, §8 and §9.

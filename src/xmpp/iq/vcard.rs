@@ -47,6 +47,7 @@ impl Request<'_> {
             return Err(error.with_text(format!("a vCard has {most} KiB at most")));
         }
         let (session, service) = (self.session, self.session.service());
+        service.check_vcard_quota(&session.user, &text)?;
         service
             .set_vcard(&session.caller(), session.user.clone(), text)
             .await?;

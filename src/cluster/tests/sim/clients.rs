@@ -139,6 +139,7 @@ impl Client {
             command,
             precondition: None,
             authority: Authority::Full,
+            quotas: Default::default(),
         };
         while now() < until {
             if let Some(server) = self.somebody() {

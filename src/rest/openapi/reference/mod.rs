@@ -30,7 +30,7 @@ pub fn texts(base: Base) -> HashMap<&'static str, Text> {
             include_str!("system.md"),
             include_str!("userservice.md"),
         ][..],
-        Base::Hearth => &[include_str!("hearth.md")],
+        Base::Hearth => &[include_str!("hearth.md"), include_str!("quotas.md")],
     };
     files.iter().copied().flat_map(read).collect()
 }

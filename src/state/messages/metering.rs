@@ -1,0 +1,18 @@
+//! Quota accounting for messages: the bytes that each account has sent today.
+
+use super::Messages;
+use crate::base::jid::Localpart;
+use crate::state::Context;
+use crate::state::quotas::{self, DailyUsage};
+
+impl Messages {
+    pub(in crate::state) fn daily_usage(&self, username: &str) -> DailyUsage {
+        self.sent.get(username).copied().unwrap_or_default()
+    }
+
+    pub(super) fn charge(&mut self, cx: &Context, user: Localpart, bytes: u64) {
+        if cx.format >= quotas::FORMAT && bytes > 0 {
+            self.sent.entry(user).or_default().add(cx.at, bytes);
+        }
+    }
+}

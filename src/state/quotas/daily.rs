@@ -1,0 +1,95 @@
+//! The daily quota for messages.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Quota, text_bytes};
+use crate::base::clock::Timestamp;
+use crate::base::jid::{Jid, Localpart};
+use crate::state::messages::Message;
+use crate::state::{Context, Effect, Facts, Output, Refusal};
+
+const DAY_MILLIS: i64 = 24 * 60 * 60 * 1000;
+
+/// Bytes charged for each message in addition to its text, for its keys in the archive.
+const MESSAGE_OVERHEAD: u64 = 128;
+
+/// The message bytes that an account sent on its most recent day (UTC).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DailyUsage {
+    /// Days since the Unix epoch.
+    day: i64,
+    bytes: u64,
+}
+
+impl DailyUsage {
+    /// Around midnight a node with a slow clock still proposes entries of the previous day, and
+    /// these must not reset the counter. Any other day does, so a clock that was far ahead cannot
+    /// lock an account out.
+    fn at(self, now: Timestamp) -> Self {
+        let day = now.0.div_euclid(DAY_MILLIS);
+        match self.day == day || self.day == day + 1 {
+            true => self,
+            false => Self { day, bytes: 0 },
+        }
+    }
+
+    pub fn bytes_at(self, now: Timestamp) -> u64 {
+        self.at(now).bytes
+    }
+
+    pub fn add(&mut self, now: Timestamp, bytes: u64) {
+        *self = self.at(now);
+        self.bytes = self.bytes.saturating_add(bytes);
+    }
+}
+
+/// What a message counts towards [`Quota::MessageBytes`].
+pub fn message_cost(message: &Message) -> u64 {
+    let jid = |jid: &Jid| text_bytes([&*jid.bare, jid.resource.as_deref().unwrap_or_default()]);
+    MESSAGE_OVERHEAD + jid(&message.from) + jid(&message.to) + message.stanza.len() as u64
+}
+
+/// Charges `user` for the messages that a room or node sends on their behalf: invitations and
+/// approval requests. The command must have asked
+/// [`Question::DailyUsage`](crate::state::Question::DailyUsage).
+pub fn charge_notifications(
+    cx: &Context,
+    facts: &Facts,
+    user: &Localpart,
+    output: &mut Output,
+) -> Result<(), Refusal> {
+    let cost = |effect: &Effect| match effect {
+        Effect::MessageOffered(message) => message_cost(message),
+        _ => 0,
+    };
+    let bytes: u64 = output.effects.iter().map(cost).sum();
+    if bytes > 0 {
+        let used = facts.daily_usage(user).bytes_at(cx.at);
+        let limits = &facts.quotas;
+        limits.check(Quota::MessageBytes, used, used.saturating_add(bytes))?;
+        let user = user.clone();
+        output.effects.push(Effect::MessagesCharged { user, bytes });
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn on(day: i64) -> Timestamp {
+        Timestamp(day * DAY_MILLIS + 1)
+    }
+
+    #[test]
+    fn the_counter_resets_at_midnight_and_tolerates_clock_skew() {
+        let mut usage = DailyUsage::default();
+        usage.add(on(100), 5);
+        assert_eq!((usage.bytes_at(on(100)), usage.bytes_at(on(101))), (5, 0));
+        usage.add(on(101), 7);
+        usage.add(on(100), 1);
+        assert_eq!(usage.bytes_at(on(101)), 8, "a slow clock resets nothing");
+        usage.add(on(9000), 50);
+        assert_eq!(usage.bytes_at(on(101)), 0, "a wrong clock locks nobody out");
+    }
+}
