@@ -186,7 +186,7 @@ impl Node {
         }
         let hearth = Arc::new(Service::new(parts)?);
         crate::actions::properties::warn_about_invalid_values(&hearth.local());
-        tokio::spawn(domain::repair(Arc::downgrade(&hearth)));
+        domain::start_repair(&hearth);
         if let Some(secret) = access {
             restore_access::restore(&raft, &hearth, secret.as_ref()).await?;
         }
@@ -196,8 +196,6 @@ impl Node {
         };
         watch(&hearth, raft.clone(), actors);
         start_workers(&hearth);
-        tokio::spawn(crate::actions::jobs::carry_out(Arc::downgrade(&hearth)));
-        tokio::spawn(crate::actions::files::keep_up(Arc::downgrade(&hearth)));
         let xmpp = if hearth.config().xmpp.enabled {
             Some(Xmpp::start(&hearth, ports.xmpp, updates)?)
         } else {
@@ -282,6 +280,9 @@ fn start_workers(service: &Arc<Service>) {
     service.parts.cluster.start_state_comparison();
     service.start_key_usage();
     archive::start_retention(service);
+    crate::actions::jobs::start_runner(service);
+    crate::actions::cleanups::start_worker(service);
+    crate::actions::files::start_workers(service);
     crate::actions::rooms::start_expiry(service);
     crate::actions::pubsub::start_migration(service);
     crate::actions::directory::start_sync(service);

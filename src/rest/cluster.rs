@@ -59,7 +59,7 @@ pub async fn remove(call: Call) -> Result<Answer> {
 
 async fn look(call: &Call) -> Overview {
     call.service
-        .cluster_overview(call.query.get("checksum") == Some("true"))
+        .cluster_overview(call.query.flag("checksum"))
         .await
 }
 

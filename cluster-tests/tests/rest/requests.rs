@@ -82,6 +82,7 @@ fn every_answer_has_the_headers_of_the_api() {
             "if-none-match",
             "idempotency-key",
             "x-hearth-consistency",
+            "last-event-id",
         ];
         assert_eq!(
             allowed[..4],

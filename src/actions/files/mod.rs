@@ -23,26 +23,12 @@ use crate::base::jid::{BareJid, Domain};
 use crate::state::files::{Command as Change, File, FileId, Limits};
 use crate::state::{Command, Refusal, Reply, State};
 
-use super::properties::{given, is_true, number};
+use super::properties::catalog;
 use super::{AuditText, Caller, Service, ServiceError};
 
 pub use slots::{NoSlot, Slot};
-pub use upkeep::keep_up;
+pub use upkeep::start_workers;
 pub use upload::{NotTaken, Uploads};
-
-/// Property: whether clients are offered the service.
-const ENABLED: &str = "xmpp.upload.enabled";
-/// Properties: the most bytes of one file,
-const FILE: &str = "xmpp.upload.file.max";
-/// of what one person uploads in a day,
-const OF_DAY: &str = "xmpp.upload.day.max";
-/// and of all files.
-const TOTAL: &str = "xmpp.upload.total.max";
-/// Property: after so many days files are deleted; 0 is never.
-const DAYS: &str = "xmpp.upload.days";
-
-/// Property: where clients reach the port for files.
-pub const URL: &str = "xmpp.upload.url";
 
 /// The longest media type (RFC 6838).
 const KIND_MAX: usize = 255;
@@ -61,7 +47,7 @@ const TOGETHER: usize = 1000;
 /// The address of the service, if clients are offered one. A chat service may have had the name
 /// before.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
-    let is_on = state.nodes.format() >= 2 && is_true(state, ENABLED);
+    let is_on = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
     let jid = BareJid::parse(&format!("upload.{domain}")).ok();
     jid.filter(|jid| is_on && state.services.get(jid.domain()).is_none())
 }
@@ -86,7 +72,7 @@ pub fn is_url(text: &str) -> bool {
 
 /// What the address of every file begins with: what administrators say, or else a port of this node.
 pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> {
-    if let Some(url) = given(state, URL) {
+    if let Some(url) = catalog::UPLOAD_URL.get(state) {
         return Some(url.trim_end_matches('/').to_owned());
     }
     let host = idna::domain_to_ascii(domain.as_str()).ok()?;
@@ -103,23 +89,17 @@ pub fn plain(name: &str) -> impl Display {
     utf8_percent_encode(name, PLAIN)
 }
 
-/// A negative number allows nothing.
-fn most(state: &State, key: &str) -> u64 {
-    let number = number(state, key).unwrap_or_default();
-    number.try_into().unwrap_or_default()
-}
-
 fn limits(state: &State) -> Limits {
     Limits {
-        total: most(state, TOTAL),
-        day: most(state, OF_DAY),
+        total: catalog::UPLOAD_MAX_TOTAL.get(state),
+        day: catalog::UPLOAD_MAX_PER_DAY.get(state),
     }
 }
 
 /// The size of the largest file that can be uploaded.
 pub fn largest(state: &State) -> u64 {
     let Limits { total, day } = limits(state);
-    most(state, FILE).min(total).min(day)
+    catalog::UPLOAD_MAX_FILE.get(state).min(total).min(day)
 }
 
 /// The files of one user, or of all, whose names have this text: the largest ones first, or else the
@@ -146,9 +126,11 @@ pub fn listed(
 
 /// When the oldest files will have made room for so many bytes.
 fn room_at(state: &State, size: u64) -> Option<Timestamp> {
-    let days = u32::try_from(most(state, DAYS)).ok();
-    let days = days.filter(|days| *days > 0)?;
-    let (used, total) = (state.files.bytes().saturating_add(size), most(state, TOTAL));
+    let days = Some(catalog::UPLOAD_DAYS.get(state)).filter(|days| *days > 0)?;
+    let (used, total) = (
+        state.files.bytes().saturating_add(size),
+        catalog::UPLOAD_MAX_TOTAL.get(state),
+    );
     let mut beyond = used.saturating_sub(total);
     let enough = state.files.iter().find(|(_, file)| {
         beyond = beyond.saturating_sub(file.size);
@@ -190,7 +172,7 @@ impl Service {
     /// The cluster cannot answer.
     pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
         let state = self.local();
-        let days = u32::try_from(most(&state, DAYS)).unwrap_or_default();
+        let days = catalog::UPLOAD_DAYS.get(&state);
         if days == 0 {
             return Ok(());
         }

@@ -52,13 +52,6 @@ pub fn start_workers(service: &Arc<Service>) {
     });
 }
 
-/// Starts the workers, unless the node is already stopping.
-pub async fn keep_up(service: std::sync::Weak<Service>) {
-    if let Some(service) = service.upgrade() {
-        start_workers(&service);
-    }
-}
-
 /// Counts the files that are on fewer than a majority of the voters. It also covers nodes of older
 /// releases, which report nothing themselves.
 struct CopyCounter {

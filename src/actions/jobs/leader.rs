@@ -1,14 +1,13 @@
 //! What the leader does for jobs. It only says when to go on, so another one can do it at any time.
 
 use std::collections::HashMap;
-use std::sync::Weak;
+use std::sync::Arc;
 use std::time::Duration;
-
-use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::pacing::Pacer;
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
+use crate::base::worker::{Next, RunResult, Task, Worker};
 use crate::state::Command;
 use crate::state::jobs::{Command as Change, Job, Phase};
 
@@ -19,39 +18,32 @@ const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
 /// After that no more lines of a job are expected.
 const SILENCE: Duration = Duration::from_secs(300);
 
-/// Carries out jobs whenever this node leads, until it stops.
-pub async fn carry_out(service: Weak<Service>) {
-    let mut rounds = interval(ROUND);
-    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut pacers = HashMap::new();
-    loop {
-        rounds.tick().await;
-        loop {
-            let Some(service) = service.upgrade() else {
-                return;
-            };
-            let began = Instant::now();
-            match service.go_on(&mut pacers).await {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => {
-                    tracing::debug!(%error, "jobs wait");
-                    break;
-                }
-            }
-            drop(service);
-            // Others want to be served, too.
-            sleep(began.elapsed()).await;
-        }
+pub fn start_runner(service: &Arc<Service>) {
+    let task = JobRunner {
+        service: Arc::clone(service),
+        pacers: HashMap::new(),
+    };
+    let worker = Worker::leader_only("jobs").every(ROUND);
+    service.workers().spawn(worker, task);
+}
+
+struct JobRunner {
+    service: Arc<Service>,
+    pacers: HashMap<u64, Pacer>,
+}
+
+impl Task for JobRunner {
+    async fn run(&mut self) -> RunResult {
+        Ok(match self.service.go_on(&mut self.pacers).await? {
+            true => Next::Continue,
+            false => Next::Idle,
+        })
     }
 }
 
 impl Service {
     /// Carries out the next piece of each job that is within its rate limit. The answer is whether there was any.
     async fn go_on(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
-        if !self.parts.gauges.read().leads {
-            return Ok(false);
-        }
         let (now, state) = (Timestamp::now(), self.local());
         pacers.retain(|number, _| state.jobs.get(*number).is_some_and(|job| !job.is_over()));
         let mut changes = Vec::new();

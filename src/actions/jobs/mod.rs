@@ -11,7 +11,7 @@ use crate::state::jobs::{Command as Change, Job};
 use super::{AuditText, Caller, Service, ServiceError};
 
 pub use intake::Intake;
-pub use leader::carry_out;
+pub use leader::start_runner;
 pub use simulation::Simulation;
 
 /// Whether somebody may see a job. Who can do everything sees all of them.

@@ -20,8 +20,7 @@ pub use catalog::*;
 pub use property::Property;
 pub use validation::{invalid_values, warn_about_invalid_values};
 pub use values::{
-    MASK, awaiting_restart, exists, given, is_listed, is_masked, is_true, keys, lists, number,
-    shown, shown_as_stored,
+    MASK, awaiting_restart, exists, is_listed, is_masked, keys, lists, shown, shown_as_stored,
 };
 
 /// Whether a list of JIDs has this one.

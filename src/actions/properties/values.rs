@@ -23,21 +23,6 @@ fn text(state: &State, key: &str) -> Option<String> {
     }
 }
 
-/// The number that is in effect.
-pub fn number(state: &State, key: &str) -> Option<i64> {
-    text(state, key)?.parse().ok()
-}
-
-/// Whether a switch is on.
-pub fn is_true(state: &State, key: &str) -> bool {
-    text(state, key).is_some_and(|value| value == "true")
-}
-
-/// The text that is in effect, unless it is empty.
-pub fn given(state: &State, key: &str) -> Option<String> {
-    text(state, key).filter(|value| !value.trim().is_empty())
-}
-
 /// Whether a list of JIDs contains a user, or a group of the user.
 pub fn lists(state: &State, list: &Property<List>, user: &BareJid) -> bool {
     let entries = list.get(state).iter();
@@ -151,14 +136,8 @@ mod tests {
             ("my.key", "7"),
             ("xmpp.client.idle", "oops"),
         ]);
-        assert_eq!(
-            (
-                number(&state, "my.key"),
-                number(&state, "xmpp.client.idle"),
-                number(&state, "none")
-            ),
-            (Some(7), Some(360_000), None)
-        );
+        let values = ["my.key", "xmpp.client.idle", "none"].map(|key| text(&state, key));
+        assert_eq!(values, [Some("7".into()), Some("360000".into()), None]);
     }
 
     #[test]

@@ -1,18 +1,9 @@
 //! How much can be published. Each limit is a system property.
 
 use crate::actions::Service;
-use crate::actions::properties::number;
+use crate::actions::properties::catalog;
 use crate::state::State;
 use crate::state::pubsub::{Host, Limits};
-
-const PAYLOAD: &str = "xmpp.pubsub.payload.max";
-const ITEMS: &str = "xmpp.pubsub.items.max";
-const SUBSCRIBERS: &str = "xmpp.pubsub.subscribers.max";
-/// Of the service of the whole server,
-const SERVICE_NODES: &str = "xmpp.pubsub.nodes.max";
-/// and of each account.
-const ACCOUNT_NODES: &str = "xmpp.pep.nodes.max";
-const ACCOUNT_BYTES: &str = "xmpp.pep.bytes.max";
 
 impl Service {
     /// What a host of nodes can have now.
@@ -22,19 +13,19 @@ impl Service {
 }
 
 fn limits(state: &State, host: &Host) -> Limits {
-    // A negative number allows nothing.
-    let most = |key| u64::try_from(number(state, key).unwrap_or_default()).unwrap_or_default();
-    let small = |key| u32::try_from(most(key)).unwrap_or(u32::MAX);
     let (nodes, bytes) = match host {
-        Host::Service => (SERVICE_NODES, u64::MAX),
-        Host::Account(_) | Host::Room(_) => (ACCOUNT_NODES, most(ACCOUNT_BYTES)),
+        Host::Service => (catalog::PUBSUB_MAX_NODES.get(state), u64::MAX),
+        Host::Account(_) | Host::Room(_) => (
+            catalog::PEP_MAX_NODES.get(state),
+            catalog::PEP_MAX_BYTES.get(state),
+        ),
     };
     Limits {
-        payload: small(PAYLOAD),
-        items: small(ITEMS),
-        nodes: small(nodes),
+        payload: catalog::PUBSUB_MAX_PAYLOAD.get(state),
+        items: catalog::PUBSUB_MAX_ITEMS.get(state),
+        nodes,
         bytes,
-        subscribers: small(SUBSCRIBERS),
+        subscribers: catalog::PUBSUB_MAX_SUBSCRIBERS.get(state),
     }
 }
 

@@ -31,7 +31,7 @@ const FILE_WINDOW: u32 = 1024 * 1024;
 /// How long the leader may take to ask a majority.
 const CONFIRMING: Duration = Duration::from_secs(2);
 /// How fast an answer has to be to tell the time.
-const TIMELY: Duration = Duration::from_millis(500);
+const TIMELY: Duration = Duration::from_millis(1500);
 /// How long a change of the membership may take.
 const ACTING: Duration = Duration::from_secs(15);
 

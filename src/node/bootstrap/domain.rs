@@ -4,19 +4,15 @@
 //! cannot be renamed or deleted, so their addresses still show the domain of the store.
 
 use std::net::Ipv4Addr;
-use std::sync::Weak;
-use std::time::Duration;
-
-use tokio::time::sleep;
+use std::sync::Arc;
 
 use crate::actions::properties::{API_SECRET, DOMAIN};
 use crate::actions::{Caller, Service, ServiceError, services};
 use crate::base::jid::Domain;
+use crate::base::worker::{Next, Worker};
 use crate::node::StartError;
 use crate::state::State;
 use crate::state::services::domain_of;
-
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Whether the first start of the cluster has completed. Its last log entry stores both properties,
 /// and the secret cannot be deleted.
@@ -62,23 +58,24 @@ fn original(state: &State) -> Option<Domain> {
 }
 
 /// Restores `xmpp.domain` if [`resolve`] had to overrule it. Waits for a quorum.
-pub async fn repair(service: Weak<Service>) {
-    while let Some(service) = service.upgrade() {
-        match restore(&service).await {
-            Ok(()) => return,
-            Err(ServiceError::Unavailable(_)) => {}
-            Err(error) => return tracing::warn!(%error, "cannot restore xmpp.domain"),
-        }
-        drop(service);
-        sleep(RETRY_INTERVAL).await;
+pub fn start_repair(service: &Arc<Service>) {
+    if stored(&service.at_start).as_ref() == Some(service.domain()) {
+        return;
     }
+    let owner = Arc::clone(service);
+    service
+        .workers()
+        .spawn(Worker::per_node("domain-repair"), move || {
+            let service = Arc::clone(&owner);
+            async move {
+                restore(&service).await?;
+                Ok(Next::Done)
+            }
+        });
 }
 
 async fn restore(service: &Service) -> Result<(), ServiceError> {
     let domain = service.domain();
-    if stored(&service.at_start).as_ref() == Some(domain) {
-        return Ok(());
-    }
     let damaged = service.at_start.properties.value(DOMAIN.key);
     if service.read().await?.properties.value(DOMAIN.key) != damaged {
         return Ok(()); // another node was first

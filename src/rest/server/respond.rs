@@ -54,7 +54,7 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (
             header::ACCESS_CONTROL_ALLOW_HEADERS,
-            "origin, content-type, accept, authorization, if-match, if-none-match, idempotency-key, x-hearth-consistency",
+            "origin, content-type, accept, authorization, if-match, if-none-match, idempotency-key, x-hearth-consistency, last-event-id",
         ),
         (
             header::ACCESS_CONTROL_ALLOW_METHODS,

@@ -10,6 +10,7 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::base::secrets::{Credential, Verifier};
 use crate::state::audit::NewEntry;
+use crate::state::quotas::{Quota, QuotaLimits};
 use crate::state::rights::arbitrary::rights;
 use crate::state::{
     Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
@@ -238,10 +239,24 @@ pub fn proposal() -> impl Strategy<Value = Proposal> {
     let precondition = prop::option::weighted(0.2, Just(no_such_group()));
     (any_command(), any::<u128>(), any::<bool>(), precondition).prop_map(
         |(command, id, audited, precondition)| Proposal {
+            quotas: low_quotas(id),
             precondition,
             ..with_id(command, id, audited)
         },
     )
+}
+
+/// One proposal in four has limits that random commands reach.
+fn low_quotas(id: u128) -> QuotaLimits {
+    let limit = |quota| match quota {
+        Quota::Rooms | Quota::PubSubNodes | Quota::PubSubAffiliations => (quota, 2),
+        _ => (quota, 1000),
+    };
+    Quota::ALL
+        .into_iter()
+        .filter(|_| id.is_multiple_of(4))
+        .map(limit)
+        .collect()
 }
 
 /// It is always true.
@@ -397,7 +412,19 @@ fn job() -> impl Strategy<Value = jobs::Command> {
             stops_at_failure,
         })
     });
+    let expect = (1..9_u64, 1..4_u64).prop_map(|(job, line)| {
+        let error = jobs::Flaw {
+            status: 404,
+            exception: "UserNotFoundException".into(),
+            message: "no such user".into(),
+            resource: None,
+        };
+        let refusal = crate::state::Refusal::UserNotFound("ann".into());
+        let errors = vec![(line, jobs::ExpectedError { refusal, error })];
+        jobs::Command::Expect(jobs::ExpectedErrors { job, errors })
+    });
     prop_oneof![
+        1 => expect,
         3 => begin,
         3 => add,
         2 => (1..9_u64).prop_map(jobs::Command::Start),
