@@ -115,7 +115,7 @@ RELEASE := 9f64f86
 OLD ?= $(TARGET)/released/$(RELEASE)/hearth
 
 upgrade-test: build $(OLD) $(CLIENTS)/.installed ## Upgrade a cluster of the last release node by node, under load (OLD, its binary)
-	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability}.py -k 'test_upgrade or last_release or old_leader'
+	OLD=$(abspath $(OLD)) HEARTH_BIN=$(TARGET)/debug/hearth $(PYTEST) -q -s cluster-tests/clients/test_{upgrade,divergence,file_durability}.py -k 'test_upgrade or last or old_leader'
 
 $(TARGET)/released/%/hearth:
 	rm -rf $(@D) && git worktree prune

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+
 from conftest import DOMAIN, create_user, eventually
 from stanzas import PING, ask, change, exchange
 from xmpp_client import Raw, wait_for_pubsub

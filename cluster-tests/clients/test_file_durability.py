@@ -59,7 +59,7 @@ def node_id(node):
 def hearth(node, *arguments):
     environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
     command = [os.environ["HEARTH_BIN"], *map(str, arguments)]
-    return subprocess.run(command, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=PATIENCE)
+    return subprocess.run(command, check=False, env=environment, capture_output=True, text=True, stdin=subprocess.DEVNULL, timeout=PATIENCE)
 
 
 def metric(node, name):
@@ -114,7 +114,8 @@ def refusal(node, removed):
 def test_replacing_every_node_in_turn_keeps_all_files(nodes):
     cluster = start(nodes)
     files = upload(cluster, count=60, size=2000)
-    for old in list(cluster):
+    for _ in range(3):
+        old = cluster[0]
         new, removed = join(nodes, old), node_id(old)
         old.halt()
         eventually(lambda new=new, removed=removed: hearth(new, "cluster", "remove", removed, "--yes").returncode == 0, "the removal")

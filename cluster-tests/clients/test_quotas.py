@@ -292,7 +292,9 @@ def test_the_api_and_administrators_are_exempt(node):
     assert pubsub(admin, item("n", 1, 100)).error is None
     assert affiliate(admin, "n", ann="member").error is None
     exchange(admin.send(message(f"ann@{DOMAIN}", 1, 100)))
-    eventually(lambda: len(usage(node, "admin")) == 7, "the usage of every quota")
+    # An administrator changes affiliations as the service does, so these count for nobody.
+    metered = {"rooms", "muc.bytes", "pubsub.nodes", "pubsub.bytes", "roster.bytes", "messages.bytes"}
+    eventually(lambda: set(usage(node, "admin")) == metered, "the usage of the administrator")
     assert all(one["exempt"] for one in usages(node, "/users/admin/quotas"))
 
     set_limit(node, "rooms", -1)
