@@ -133,6 +133,13 @@ def test_leader_only_tasks_move_with_leadership_and_a_lost_voter_is_critical(cle
     others[1].halt()
     status = hearth(others[0], "status")
     assert (status.returncode, status.stdout.splitlines()[0]) == (7, "Critical: no quorum, this node reaches 1 of 3 voters.")
+    # As in `hearth cluster status | head -0`.
+    reader, writer = os.pipe()
+    os.close(reader)
+    environment = {**os.environ, "HEARTH_API_SECRET": SECRET}
+    unread = subprocess.run(status.args, env=environment, stdout=writer, check=False, timeout=PATIENCE)
+    os.close(writer)
+    assert unread.returncode == 7
 
 
 def test_a_failing_ldap_sync_is_a_warning(cleanup):

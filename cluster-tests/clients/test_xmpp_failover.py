@@ -137,6 +137,7 @@ def test_no_room_and_no_word_is_lost_while_all_nodes_are_restarted():
         client.send(f"<presence to='brief@{SERVICE}/Me'><x xmlns='http://jabber.org/protocol/muc'/></presence>").until("<subject")
         await restart_all(nodes, network)
         for node in nodes:
-            assert node.api("GET", "/chatrooms/brief").status_code == 200
+            answer = node.api("GET", "/chatrooms/brief")
+            assert answer.status_code == 200, answer.text + "".join(node.log[-20:])
 
     talk_while(restart, check_people, f"lab@{SERVICE}")

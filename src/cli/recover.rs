@@ -73,7 +73,13 @@ impl Recover {
                 "nothing is changed; with --yes this node would discard entry {index} permanently\n"
             ));
         }
+        let lacks_entry = plan.entries.is_empty() && !plan.is_done;
         let cluster = block_on(node.skip(plan))?;
+        if lacks_entry {
+            say(&format!(
+                "warning: this node has no entry {index}, so only its cluster id has changed; if no other node has it either, the index was wrong\n"
+            ))?;
+        }
         say(&format!(
             "entry {index} is skipped, and the cluster id is now {cluster}; run the same command on every other node, then start them all\n"
         ))

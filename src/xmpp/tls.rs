@@ -109,7 +109,7 @@ impl Shown {
 #[derive(Debug)]
 struct Seen {
     /// When the files had changed last.
-    changed: Option<[SystemTime; 2]>,
+    changed: Option<[(SystemTime, u64); 2]>,
     warned: Option<Instant>,
 }
 
@@ -196,9 +196,13 @@ impl Tls {
     }
 }
 
-fn changed(cert: &Path, key: &Path) -> Option<[SystemTime; 2]> {
-    let time = |file: &Path| fs::metadata(file).and_then(|found| found.modified()).ok();
-    Some([time(cert)?, time(key)?])
+/// The modification time and size of both files. Two writes in quick succession can have the same time.
+fn changed(cert: &Path, key: &Path) -> Option<[(SystemTime, u64); 2]> {
+    let version = |file: &Path| {
+        let metadata = fs::metadata(file).ok()?;
+        Some((metadata.modified().ok()?, metadata.len()))
+    };
+    Some([version(cert)?, version(key)?])
 }
 
 /// The files of a certificate that this node has made itself.

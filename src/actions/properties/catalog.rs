@@ -71,8 +71,9 @@ properties! {
 
     /// The JIDs of the administrators; if empty, the account admin is the only one.
     ADMINS: List = stored::ADMINS, List::new("", checks::user_jid), listed;
-    /// A group whose members are administrators.
-    ADMIN_GROUP: Text = stored::ADMIN_GROUP, Text::OPTIONAL, listed;
+    // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants rights.
+    /// A group whose members are administrators. It takes effect only once it is set.
+    ADMIN_GROUP: Text = stored::ADMIN_GROUP, Text::new("openfire-administrators"), listed;
     /// Whether the REST API is enabled.
     API_ENABLED: Flag = "plugin.restapi.enabled", Flag::new(false);
     /// Restricts the REST API to one kind of credentials: basic or secret.

@@ -143,7 +143,7 @@ impl Backup {
             // It does not count as the last backup, and older ones may have the missing files.
             if let Some(written) = written {
                 known.insert(0, ("file", written.to_string_lossy().into()));
-                show(&self.output, known)?;
+                let _ = show(&self.output, known); // a closed pipe must not hide the exit code
             }
             return Err(incomplete(missing));
         }
@@ -168,9 +168,9 @@ impl Verify {
         let read = inspection.try_for_each(|record| record.map(drop));
         read.map_err(|error| self.source.named(&error))?;
         let missing = inspection.missing_files();
-        show(&self.output, contents(inspection))?;
+        let shown = show(&self.output, contents(inspection));
         match missing {
-            0 => Ok(()),
+            0 => shown,
             _ => Err(incomplete(missing)),
         }
     }

@@ -17,12 +17,13 @@ pub fn run(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let answer = answer.text()?;
     let overview = serde_json::from_str(&answer)?;
     let (is_healthy, summary) = health(&overview);
-    match shell.output.is_for_people() {
-        true => show(shell, verb, &overview, &summary)?,
-        false => shell.output.record(answer.as_bytes())?,
-    }
+    let shown = match shell.output.is_for_people() {
+        true => show(shell, verb, &overview, &summary),
+        false => shell.output.record(answer.as_bytes()),
+    };
+    // A closed pipe must not hide the exit code.
     match is_healthy {
-        true => Ok(()),
+        true => shown,
         // The first line has said why.
         false => Err(refusal(Status::Unwell, "")),
     }

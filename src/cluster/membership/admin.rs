@@ -168,7 +168,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let cluster = self.group.cluster();
         if let Some((other, _)) = applicant.had.filter(|(other, _)| *other != cluster) {
             return Err(refused(format!(
-                "this node has data of another cluster, {other}, not of {cluster}; a data directory belongs to one cluster alone"
+                "this node has data of another cluster, {other}, not of {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
             )));
         }
         self.check_format(applicant)

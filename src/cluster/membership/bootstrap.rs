@@ -208,7 +208,7 @@ impl JoiningNode {
         });
         other.map_or(Ok(()), |(seed, other)| {
             let seed = &self.seeds[*seed];
-            Err(format!("its data is of the cluster {own}, but {seed} is in another cluster, {other}; a data directory belongs to one cluster alone"))
+            Err(format!("its data is of the cluster {own}, but {seed} is in another cluster, {other}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"))
         })
     }
 

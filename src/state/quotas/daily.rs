@@ -25,20 +25,20 @@ impl DailyUsage {
     /// Around midnight a node with a slow clock still proposes entries of the previous day, and
     /// these must not reset the counter. Any other day does, so a clock that was far ahead cannot
     /// lock an account out.
-    fn at(self, now: Timestamp) -> Self {
-        let day = now.0.div_euclid(DAY_MILLIS);
+    fn at(self, time: Timestamp) -> Self {
+        let day = time.0.div_euclid(DAY_MILLIS);
         match self.day == day || self.day == day + 1 {
             true => self,
             false => Self { day, bytes: 0 },
         }
     }
 
-    pub fn bytes_at(self, now: Timestamp) -> u64 {
-        self.at(now).bytes
+    pub fn bytes_at(self, time: Timestamp) -> u64 {
+        self.at(time).bytes
     }
 
-    pub fn add(&mut self, now: Timestamp, bytes: u64) {
-        *self = self.at(now);
+    pub fn add(&mut self, time: Timestamp, bytes: u64) {
+        *self = self.at(time);
         self.bytes = self.bytes.saturating_add(bytes);
     }
 }

@@ -154,8 +154,8 @@ pub fn payer(command: &Command) -> Option<(&BareJid, &'static [Quota])> {
 }
 
 impl State {
-    /// How much of a quota an account of this server uses. `now` selects the day for daily quotas.
-    pub fn quota_usage(&self, account: &BareJid, quota: Quota, now: Timestamp) -> u64 {
+    /// How much of a quota an account of this server uses. `time` selects the day for daily quotas.
+    pub fn quota_usage(&self, account: &BareJid, quota: Quota, time: Timestamp) -> u64 {
         match quota {
             Quota::Rooms | Quota::MucBytes => self.rooms.quota_usage(account, quota),
             Quota::PubSubNodes | Quota::PubSubBytes | Quota::PubSubAffiliations => {
@@ -164,7 +164,7 @@ impl State {
             Quota::RosterBytes => self.rosters.quota_usage(account),
             Quota::MessageBytes => {
                 let name = account.node().unwrap_or_default();
-                self.messages.daily_usage(name).bytes_at(now)
+                self.messages.daily_usage(name).bytes_at(time)
             }
         }
     }

@@ -38,7 +38,7 @@ macro_rules! golden {
     };
 }
 
-const ALL: [Golden; 2] = [golden!(1), golden!(2)];
+const ALL: [Golden; 3] = [golden!(1), golden!(2), golden!(3)];
 
 /// The format whose files [`write_golden`] writes.
 const UNRELEASED: u8 = 3;
