@@ -208,6 +208,18 @@ impl Process {
             .eq([self.id])
     }
 
+    /// What a single voter has applied by the time it serves. A real one waits for recovery when it starts,
+    /// since its log can have acknowledged entries beyond the commit index on its disk.
+    fn recovered(&self) -> u64 {
+        let metrics = self.raft().metrics();
+        let metrics = metrics.borrow_watched();
+        let applied_term = metrics.last_applied.as_ref().map(|id| id.leader_id.term);
+        match applied_term == Some(metrics.current_term) {
+            true => self.applied(),
+            false => self.applied().max(metrics.last_log_index.unwrap_or(0)),
+        }
+    }
+
     async fn confirm(raft: Raft) -> Result<u64, RaftCallError> {
         match raft.get_read_linearizer(ReadPolicy::ReadIndex).await {
             Ok(read) => Ok(read.read_log_id().index()),
@@ -272,7 +284,7 @@ impl RaftClient for Process {
 
     async fn read_index(&self) -> Result<u64, RaftCallError> {
         if self.is_only_voter() {
-            return Ok(self.applied());
+            return Ok(self.recovered());
         }
         let raft = self.raft().clone();
         self.rounds.join(move || Self::confirm(raft)).await
