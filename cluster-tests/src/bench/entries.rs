@@ -3,6 +3,8 @@
 //! For each kind of stanza, the benchmark looks for the largest one that the node accepts. It reports
 //! the CPU time of the whole process for that stanza, parsing included, and the growth of its peak memory.
 
+use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs;
 use std::ops::Range;
 use std::time::Duration;
@@ -164,7 +166,7 @@ impl User<'_> {
 /// What a process uses from one moment on.
 struct Meter {
     pid: u32,
-    cpu_ns: u64,
+    cpu_ns: BTreeMap<OsString, u64>,
     memory: u64,
 }
 
@@ -183,7 +185,10 @@ impl Meter {
     /// Waits first for what the node does after it has answered.
     async fn report(self, what: &str, table: &mut Table) {
         sleep(Duration::from_millis(300)).await;
-        let cpu = cpu_ns(self.pid).saturating_sub(self.cpu_ns) as f64 / 1e6;
+        let used = |(thread, ns): (OsString, u64)| {
+            ns.saturating_sub(*self.cpu_ns.get(&thread).unwrap_or(&0))
+        };
+        let cpu = cpu_ns(self.pid).into_iter().map(used).sum::<u64>() as f64 / 1e6;
         let memory = peak_memory(self.pid).saturating_sub(self.memory) as f64 / f64::from(1 << 20);
         table.figure(
             &format!("{what}: CPU"),
@@ -200,14 +205,15 @@ impl Meter {
     }
 }
 
-/// More exact than [`super::usage::Usage`], but without threads that have ended.
-fn cpu_ns(pid: u32) -> u64 {
+/// More exact than [`super::usage::Usage`]. It is by thread, because idle threads end at any time.
+fn cpu_ns(pid: u32) -> BTreeMap<OsString, u64> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process runs");
     let of_thread = |thread: fs::DirEntry| {
         let statistics = fs::read_to_string(thread.path().join("schedstat")).ok()?;
-        statistics.split_whitespace().next()?.parse::<u64>().ok()
+        let ns = statistics.split_whitespace().next()?.parse().ok()?;
+        Some((thread.file_name(), ns))
     };
-    threads.flatten().filter_map(of_thread).sum()
+    threads.flatten().filter_map(of_thread).collect()
 }
 
 fn peak_memory(pid: u32) -> u64 {
