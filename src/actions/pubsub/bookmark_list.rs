@@ -1,6 +1,8 @@
 //! Bookmarks of rooms: each is an item (XEP-0402), and older clients see them as one list
 //! (XEP-0048).
 
+use std::collections::BTreeSet;
+
 use crate::base::document::{Element, write_attribute};
 use crate::base::jid::BareJid;
 
@@ -32,11 +34,12 @@ pub fn take(list: &str) -> List {
         };
     };
     let (mut rest, mut rooms) = (list.to_owned(), Vec::<Bookmark>::new());
+    let mut seen = BTreeSet::new();
     for child in root.children.iter().rev() {
         if let Some(room) = bookmark(child, list) {
             rest.replace_range(child.whole.clone(), "");
             // If a room comes twice, the last one counts.
-            if rooms.iter().all(|(jid, _)| *jid != room.0) {
+            if seen.insert(room.0.clone()) {
                 rooms.push(room);
             }
         }

@@ -11,6 +11,7 @@ pub mod arbitrary;
 mod collection;
 mod command;
 pub mod config;
+mod draft;
 mod fault;
 mod metering;
 mod news;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    Actor, Address, Affiliation, Config, Configuration, Creation, Fault, Host, Item, KEPT_MAX,
-    Limits, NewItem, News, Node, Order, PubSub, Publication, Retraction, Setting,
+    Actor, Address, Affiliation, Config, Configuration, Creation, Fault, Host, Item, Limits,
+    NewItem, News, Node, Order, PubSub, Publication, Retraction, Setting,
 };
 use crate::base::jid::BareJid;
 use crate::state::{Context, Ledger, LedgerPut, Output, Refusal, encoding};
@@ -86,60 +86,17 @@ impl PubSub {
             return Err(Fault::PreconditionNotMet.into());
         }
         let item = check(&node.config, item, &limits)?;
+        let mut draft = self.draft(address, node);
+        match item {
+            Some(item) => {
+                let publisher = (!is_own).then_some(&by.user);
+                draft.add(cx, item, (publisher, by.session), &limits)?;
+            }
+            None => draft.notify(),
+        }
         let mut output = Output::default();
-        let Some(item) = item else {
-            let node = self.put(&address, Some(node), []);
-            if let Some(node) = node.filter(|node| node.config.notifies) {
-                output.tell(&address, &node, News::Published(None));
-            }
-            return Ok(output);
-        };
-        let publisher = (!is_own).then_some(&by.user);
-        let source = (publisher, by.session);
-        self.add(cx, &address, node, item, source, &limits, &mut output)?;
+        self.store_draft(draft, &mut output);
         Ok(output)
-    }
-
-    /// Puts an item into a node, and tells it.
-    #[allow(clippy::too_many_arguments)] // they are all parts of one publication
-    pub(super) fn add(
-        &mut self,
-        cx: &Context,
-        address: &Address,
-        mut node: Node,
-        NewItem { id, payload }: NewItem,
-        (publisher, session): (Option<&BareJid>, u64),
-        limits: &Limits,
-        output: &mut Output,
-    ) -> Result<(), Refusal> {
-        let persists = node.config.persists;
-        let number = self.last + 1;
-        let item = Arc::new(Item {
-            id,
-            number: if persists { number } else { 0 },
-            size: u32::try_from(payload.len()).unwrap_or(u32::MAX),
-            at: cx.at,
-            publisher: publisher.cloned(),
-            session,
-            payload: (payload.len() <= KEPT_MAX).then(|| Arc::clone(&payload)),
-        });
-        let mut touched: Vec<BareJid> = publisher.cloned().into_iter().collect();
-        if persists {
-            let before = node.bytes();
-            let gone = node.push(Arc::clone(&item), limits.items);
-            touched.extend(gone.iter().filter_map(|item| item.publisher.clone()));
-            let bytes = (self.usage(&address.host).bytes + node.bytes()).saturating_sub(before);
-            if bytes > limits.bytes {
-                return Err(Refusal::TooMany("bytes in all nodes".into()));
-            }
-            self.last = number;
-            output.ledger.push(stored(number, &payload));
-        }
-        let node = self.put(address, Some(node), &touched);
-        if let Some(node) = node.filter(|node| node.config.notifies) {
-            output.tell(address, &node, News::Published(Some((item, payload))));
-        }
-        Ok(())
     }
 
     pub(super) fn retract(
@@ -246,20 +203,6 @@ impl PubSub {
 }
 
 impl Node {
-    /// Adds an item, in place of one with the same id. Returns what had to go.
-    fn push(&mut self, item: Arc<Item>, most: u32) -> Vec<Arc<Item>> {
-        if let Some(newest) = self.items.last_mut()
-            && newest.payload.is_some()
-        {
-            Arc::make_mut(newest).payload = None;
-        }
-        let same = self.items.iter().position(|old| old.id == item.id);
-        let mut gone: Vec<_> = same.map(|at| self.items.remove(at)).into_iter().collect();
-        self.items.push(item);
-        gone.extend(self.trim(self.config.max_items.min(most)));
-        gone
-    }
-
     /// Removes the oldest items, so that no more are left.
     pub(super) fn trim(&mut self, most: u32) -> Vec<Arc<Item>> {
         let most = usize::try_from(most).unwrap_or(usize::MAX);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::{Address, Config, Host, Limits, NewItem, News, Node, PubSub, Setting};
+use super::{Address, Config, Host, Limits, NewItem, Node, PubSub, Setting};
 use crate::state::{Context, Output};
 
 /// Changes that belong together. They cannot be refused, for other collections have carried out
@@ -73,43 +73,33 @@ impl PubSub {
         overrules: bool,
     ) -> Output {
         let mut output = Output::default();
-        for change in &new.changes {
-            let address = Address {
-                host: host.clone(),
-                node: Arc::clone(&change.node),
-            };
-            let found = self.find(&address).ok();
-            let item = found.as_ref().and_then(|node| node.item(&change.id));
-            if item.map(|item| item.number) != change.was && !overrules {
-                continue;
-            }
+        for changes in new.changes.chunk_by(|one, next| one.node == next.node) {
+            let address = Address::new(host.clone(), &changes[0].node);
             let config = || Config::of(&address).with(&new.settings);
-            let mut node = found.unwrap_or_else(|| Node::new(config(), cx.at));
+            let found = self.find(&address);
+            let mut node = found.unwrap_or_else(|_| Node::new(config(), cx.at));
             if overrules {
                 node.config = config();
             }
-            match &change.payload {
-                Some(payload) => {
-                    let item = NewItem {
-                        id: Arc::clone(&change.id),
-                        payload: Arc::clone(payload),
-                    };
-                    let source = (None, new.session);
-                    // What is too much is left out, like what comes too late.
-                    let _ = self.add(cx, &address, node, item, source, &new.limits, &mut output);
+            let mut draft = self.draft(address, node);
+            for change in changes {
+                if draft.number_of(&change.id) != change.was && !overrules {
+                    continue;
                 }
-                None => self.drop_item(&address, node, &change.id, &mut output),
+                match &change.payload {
+                    Some(payload) => {
+                        let item = NewItem {
+                            id: Arc::clone(&change.id),
+                            payload: Arc::clone(payload),
+                        };
+                        // What is too much is left out, like what comes too late.
+                        let _ = draft.add(cx, item, (None, new.session), &new.limits);
+                    }
+                    None => draft.remove(&change.id),
+                }
             }
+            self.store_draft(draft, &mut output);
         }
         output
-    }
-
-    fn drop_item(&mut self, address: &Address, mut node: Node, id: &Arc<str>, output: &mut Output) {
-        node.items.retain(|item| item.id != *id);
-        if let Some(node) = self.put(address, Some(node), [])
-            && node.config.notifies
-        {
-            output.tell(address, &node, News::Retracted(vec![Arc::clone(id)]));
-        }
     }
 }
