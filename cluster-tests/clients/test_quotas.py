@@ -39,6 +39,11 @@ def login(node, user, password="secret"):
     return client
 
 
+def hearth(node, *arguments):
+    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
+    return subprocess.run([node.command[0], *arguments], env=environment, check=True, capture_output=True, text=True).stdout
+
+
 def set_limit(node, quota, value):
     answer = node.api("POST", "/system/properties", json={"key": f"xmpp.quota.{quota}", "value": str(value)})
     assert answer.status_code == 201, answer.text
@@ -302,6 +307,18 @@ def test_the_api_and_administrators_are_exempt(node):
     assert node.api("POST", "/system/properties", json={"key": "xmpp.quota.rooms", "value": "many"}).status_code == 400
 
 
+def test_an_import_is_exempt(node, tmp_path):
+    for one in usages(node, "/quotas"):
+        set_limit(node, one["quota"], 0)
+    roster = f"<query xmlns='jabber:iq:roster'><item jid='bob@{DOMAIN}' subscription='none'/></query>"
+    bookmarks = f"<storage xmlns='storage:bookmarks'><conference jid='{room('tea')}'/></storage>"
+    user = f"<user name='cyd' password='secret'>{roster}<query xmlns='jabber:iq:private'>{bookmarks}</query></user>"
+    export = tmp_path / "export.xml"
+    export.write_text(f"<server-data xmlns='urn:xmpp:pie:0'><host jid='{DOMAIN}'>{user}</host></server-data>")
+    hearth(node, "import", export)
+    assert set(usage(node, "cyd")) == {"pubsub.bytes", "roster.bytes"}
+
+
 def test_the_api_the_cli_and_the_console_list_the_largest_consumers(node):
     change(login(node, "ann"), contact("a", groups=1))
     change(login(node, "bob"), contact("a", groups=5))
@@ -314,14 +331,10 @@ def test_the_api_the_cli_and_the_console_list_the_largest_consumers(node):
     for path, status in [("/quotas/none", 404), ("/quotas/rooms?top=0", 400), ("/quotas/rooms?top=x", 400), ("/users/nobody/quotas", 404)]:
         assert node.api("GET", path, own=True).status_code == status, path
 
-    def hearth(*arguments):
-        environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
-        return subprocess.run([node.command[0], "quota", *arguments], env=environment, check=True, capture_output=True, text=True).stdout
-
-    top = hearth("top", "roster.bytes")
+    top = hearth(node, "quota", "top", "roster.bytes")
     assert top.index("bob") < top.index("ann")
-    assert "bob" in hearth("list")
-    assert str(usage(node, "ann")["roster.bytes"]) in hearth("usage", "ann")
+    assert "bob" in hearth(node, "quota", "list")
+    assert str(usage(node, "ann")["roster.bytes"]) in hearth(node, "quota", "usage", "ann")
 
     browser = requests.Session()
     browser.post(f"{node.url}/console/login", data={"name": "admin", "password": PASSWORD}, headers={"Sec-Fetch-Site": "same-origin"})

@@ -19,7 +19,7 @@ const NOBODY: PayerId = 0;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Part {
-    /// The room or node itself. It sorts before all other parts.
+    /// The room or node itself.
     Object,
     Settings,
     Affiliation(BareJid),
@@ -54,7 +54,7 @@ pub enum Record<O> {
 pub struct Charges<O: Ord> {
     last_payer: PayerId,
     payers: OrdMap<Localpart, PayerId>,
-    charges: OrdMap<(O, Part), Charge>,
+    charges: OrdMap<O, OrdMap<Part, Charge>>,
     /// Derived from `charges`.
     totals: OrdMap<PayerId, Totals>,
 }
@@ -79,34 +79,30 @@ impl<O: Ord + Clone> Charges<O> {
 
     /// Whether [`Part::Object`] has been charged.
     pub fn has_payer(&self, object: &O) -> bool {
-        self.charges.contains_key(&(object.clone(), Part::Object))
+        self.get(object, &Part::Object).is_some()
     }
 
     /// Charges a part to `account`, or to nobody, and refunds its previous payer.
     pub fn charge(&mut self, account: Option<&Localpart>, object: &O, part: Part, bytes: u64) {
         let payer = account.map_or(NOBODY, |name| self.payer(name));
-        self.insert((object.clone(), part), Charge { payer, bytes });
+        self.insert(object, part, Charge { payer, bytes });
     }
 
     /// Lowers the charge for a part that now costs `bytes`; 0 means that it is gone.
     pub fn shrink(&mut self, object: &O, part: Part, bytes: u64) {
-        let key = (object.clone(), part);
-        match self.charges.get(&key).copied() {
-            Some(_) if bytes == 0 => self.remove(&key),
-            Some(old) if bytes < old.bytes => self.insert(key, Charge { bytes, ..old }),
+        match self.get(object, &part) {
+            Some(_) if bytes == 0 => self.remove(object, &part),
+            Some(old) if bytes < old.bytes => self.insert(object, part, Charge { bytes, ..old }),
             _ => {}
         }
     }
 
     /// Refunds all parts of an object, or moves their charges to its new address.
     pub fn move_object(&mut self, from: &O, to: Option<&O>) {
-        let following = self.charges.range((from.clone(), Part::Object)..);
-        let own = following.take_while(|((object, _), _)| object == from);
-        let own: Vec<_> = own.map(|(key, charge)| (key.clone(), *charge)).collect();
-        for (key, charge) in own {
-            self.remove(&key);
+        for (part, charge) in &self.charges.remove(from).unwrap_or_default() {
+            self.count(part, *charge, u64::saturating_sub);
             if let Some(to) = to {
-                self.insert((to.clone(), key.1), charge);
+                self.insert(to, part.clone(), *charge);
             }
         }
     }
@@ -129,16 +125,17 @@ impl<O: Ord + Clone> Charges<O> {
         let last = (self.last_payer != NOBODY).then_some(Record::LastPayer(self.last_payer));
         let payers = self.payers.iter();
         let payers = payers.map(|(name, payer)| Record::Payer(name.clone(), *payer));
-        let charges = self.charges.iter();
-        last.into_iter().chain(payers).chain(
-            charges.map(|((object, part), one)| Record::Charge(object.clone(), part.clone(), *one)),
-        )
+        let charges = self.charges.iter().flat_map(|(object, parts)| {
+            let parts = parts.iter();
+            parts.map(|(part, charge)| Record::Charge(object.clone(), part.clone(), *charge))
+        });
+        last.into_iter().chain(payers).chain(charges)
     }
 
     pub fn restore(&mut self, record: Record<O>) {
         match record {
             Record::Payer(name, payer) => drop(self.payers.insert(name, payer)),
-            Record::Charge(object, part, charge) => self.insert((object, part), charge),
+            Record::Charge(object, part, charge) => self.insert(&object, part, charge),
             Record::LastPayer(last) => self.last_payer = last,
         }
     }
@@ -152,15 +149,28 @@ impl<O: Ord + Clone> Charges<O> {
         self.last_payer
     }
 
-    fn insert(&mut self, key: (O, Part), charge: Charge) {
-        self.remove(&key);
-        self.count(&key.1, charge, u64::saturating_add);
-        self.charges.insert(key, charge);
+    fn get(&self, object: &O, part: &Part) -> Option<Charge> {
+        self.charges.get(object)?.get(part).copied()
     }
 
-    fn remove(&mut self, key: &(O, Part)) {
-        if let Some(charge) = self.charges.remove(key) {
-            self.count(&key.1, charge, u64::saturating_sub);
+    fn insert(&mut self, object: &O, part: Part, charge: Charge) {
+        let parts = self.charges.entry(object.clone()).or_default();
+        if let Some(old) = parts.insert(part.clone(), charge) {
+            self.count(&part, old, u64::saturating_sub);
+        }
+        self.count(&part, charge, u64::saturating_add);
+    }
+
+    fn remove(&mut self, object: &O, part: &Part) {
+        let Some(parts) = self.charges.get_mut(object) else {
+            return;
+        };
+        let removed = parts.remove(part);
+        if parts.is_empty() {
+            self.charges.remove(object);
+        }
+        if let Some(charge) = removed {
+            self.count(part, charge, u64::saturating_sub);
         }
     }
 
