@@ -10,6 +10,8 @@ use crate::state::messages::{Command, NewMessage, RoomText};
 const ROUTING: usize = 12;
 /// Noting that one session has to confirm it.
 const PER_SESSION: usize = 3;
+/// How many bytes the archive writes in a microsecond.
+const ARCHIVE_RATE: usize = 60;
 /// What a proposal has besides its messages: the sender, the domain and a few numbers.
 const PROPOSAL_BYTES_MAX: usize = 8 << 10;
 
@@ -67,12 +69,14 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
                 + to_sessions(bytes, clients)
         }
     };
-    Cost::work(ROUTING) + Cost::stored(envelope) + delivery
+    Cost::work(ROUTING + bytes / ARCHIVE_RATE) + Cost::stored(envelope) + delivery
 }
 
 /// A message that the server writes, such as an invitation, to a user with so many sessions.
 pub(super) fn from_server(bytes: usize, sessions: usize) -> Cost {
-    Cost::work(2 * ROUTING) + Cost::stored(bytes) + to_sessions(bytes, sessions)
+    Cost::work(2 * ROUTING + bytes / ARCHIVE_RATE)
+        + Cost::stored(bytes)
+        + to_sessions(bytes, sessions)
 }
 
 fn to_sessions(bytes: usize, sessions: usize) -> Cost {

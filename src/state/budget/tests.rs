@@ -17,7 +17,7 @@ use crate::state::rooms::{Change, NewRank, RoomEvent, UserOrGroup};
 use crate::state::tests::{World, arbitrary, name, writing};
 use crate::state::{
     Applied, Command, Event, LogEntry, Refusal, Reply, State, blocks, encoding, groups, jobs,
-    messages, pubsub, rooms, rosters, sessions, users,
+    messages, private, pubsub, rooms, rosters, sessions, users,
 };
 
 const ONLINE: usize = 300;
@@ -204,7 +204,7 @@ fn message(number: u64, to_room: bool, text: &str) -> messages::NewMessage {
     }
 }
 
-/// Every command that has a list or a text, with `count` items and `text`.
+/// The commands that send their text to a list of recipients, with `count` items and `text`.
 fn sized(round: u64, serial: u64, count: usize, text: &str) -> Vec<Command> {
     let moderate = |what: &dyn Fn(usize) -> NewRank| {
         let change = |number| Change {
@@ -277,6 +277,76 @@ fn sized(round: u64, serial: u64, count: usize, text: &str) -> Vec<Command> {
     ]
 }
 
+/// The commands that store or remove a list, with `count` items and `text`.
+fn sized_lists(serial: u64, count: usize, text: &str) -> Vec<Command> {
+    let ids = || (0..count).map(|number| Arc::<str>::from(number.to_string()));
+    let bookmark = |id| pubsub::Change {
+        node: pubsub::config::BOOKMARKS.into(),
+        id,
+        was: None,
+        payload: Some(text[..text.len() / count].into()),
+    };
+    let revision = pubsub::Revision {
+        changes: ids().map(bookmark).collect(),
+        session: serial,
+        settings: Vec::new(),
+        limits: LIMITS,
+    };
+    let bookmarks = private::SplitElement {
+        username: name(&format!("u{}", count % ONLINE)),
+        key: "storage:bookmarks storage".into(),
+        element: pubsub::Split {
+            rest: None,
+            was: None,
+            revision: revision.into(),
+        },
+    };
+    let retraction = pubsub::Retraction {
+        address: node(),
+        by: Some(actor(serial)),
+        ids: ids().collect(),
+        notifies: true,
+    };
+    let set_role = rooms::Command::SetRole {
+        address: room("big"),
+        nicks: (1..ONLINE.min(1 + count)).map(nick).collect(),
+        role: Some(rooms::Role::Participant),
+        reason: Some(text.into()),
+    };
+    let contact = rosters::Command::Set {
+        owner: user(3),
+        contact: user(4),
+        nickname: Some(text.into()),
+        groups: ids().map(|id| (*id).into()).collect(),
+    };
+    let roster = rosters::List {
+        owner: name("u5"),
+        contacts: (6..6 + count)
+            .map(|number| (user(number), rosters::Contact::default()))
+            .collect(),
+        requests: vec![(user(0), text.into())],
+    };
+    let join = groups::Command::Join {
+        jid: user(6),
+        groups: ids().map(|id| id.to_string()).collect(),
+    };
+    let unblock = blocks::Command::Unblock {
+        username: name("u2"),
+        jids: (ONLINE..ONLINE + count).map(client).collect(),
+    };
+    let names = (0..count).map(|number| room(&format!("old{number}")));
+    vec![
+        Command::Private(private::Command::Split(bookmarks)),
+        pubsub::Command::Retract(retraction).into(),
+        set_role.into(),
+        rooms::Command::Retire(names.collect()).into(),
+        contact.into(),
+        rosters::Command::Replace(vec![roster]).into(),
+        join.into(),
+        unblock.into(),
+    ]
+}
+
 /// The bytes that the events of an entry put on sockets, without their markup.
 fn sent_bytes(applied: &Applied, state: &State) -> usize {
     let of_event = |event: &Event| match event {
@@ -329,7 +399,11 @@ fn what_the_budget_admits_stays_within_it_and_can_be_snapshotted() {
         .unwrap();
     let sizes = (0..).zip(corners.into_iter().chain(others.current()));
     let mut commands: Vec<Command> = sizes
-        .flat_map(|(round, (count, text))| sized(round, crowd.serial, count, &"'".repeat(text)))
+        .flat_map(|(round, (count, text))| {
+            let text = "'".repeat(text);
+            let lists = sized_lists(crowd.serial, count, &text);
+            [sized(round, crowd.serial, count, &text), lists].concat()
+        })
         .collect();
     let every_kind = prop::collection::vec(arbitrary::any_command(), 1000);
     commands.extend(every_kind.new_tree(&mut runner).unwrap().current());
