@@ -101,3 +101,33 @@ def test_api_keys_cannot_take_the_job_slots_of_administrators(node):
     keys = [api_key(node, f"slow{number}", ["groups:write"], rate={"requests": 1, "seconds": 3600}) for number in range(17)]
     assert [submit(node, new_groups(1), headers=key).status_code for key in keys] == [202] * 16 + [409]
     assert failures(node, submit(node, [{"method": "POST", "path": "lockouts/ann"}])) == {}
+
+
+def test_a_new_key_does_not_inherit_the_jobs_of_a_deleted_key_with_its_name(node):
+    job = submit(node, new_groups(1), headers=api_key(node, "portal", ["groups:write"]))
+    assert failures(node, job) == {}
+    path = f"/jobs/{job.json()['id']}"
+    assert node.api("DELETE", "/keys/portal", own=True).ok
+    successor = api_key(node, "portal", ["groups:write"])
+    assert node.api("GET", "/jobs", own=True, headers=successor).json()["jobs"] == []
+    assert node.api("GET", path, own=True, headers=successor).status_code == 404
+    assert node.api("GET", path, own=True).json()["by"] == "API key portal (deleted)"
+
+
+def test_the_jobs_of_an_account_follow_a_rename_and_end_with_it(node):
+    def entrust(name):
+        assert node.api("PUT", f"/users/{name}/rights", own=True, json={"scopes": ["groups:write"]}).ok
+
+    def jobs_of(name):
+        answer = node.api("GET", "/jobs", own=True, auth=(name, "pass phrase"))
+        return [job["by"] for job in answer.json()["jobs"]]
+
+    assert node.api("POST", "/users", json={"username": "kim", "password": "pass phrase"}).ok
+    entrust("kim")
+    assert failures(node, submit(node, new_groups(1), auth=("kim", "pass phrase"))) == {}
+    assert node.api("PUT", "/users/kim", json={"username": "lee"}).ok
+    assert jobs_of("lee") == ["lee"]
+    assert node.api("DELETE", "/users/lee").ok
+    assert node.api("POST", "/users", json={"username": "lee", "password": "pass phrase"}).ok
+    entrust("lee")
+    assert jobs_of("lee") == []

@@ -208,6 +208,7 @@ pub enum Effect {
     Touched(Box<Touched>),
     /// Lines of a job were carried out in this entry.
     JobWentOn(Box<Progress>),
+    KeyDeleted(String),
 }
 
 impl Effect {
@@ -216,7 +217,7 @@ impl Effect {
         match self {
             Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
                 Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
-                Sessions, Logins, PubSub, Devices, Files, Keys,
+                Sessions, Logins, PubSub, Devices, Files, Keys, Jobs,
             ],
             Self::CleanupPending(_) => &[Cleanups],
             Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
@@ -256,7 +257,7 @@ impl Effect {
             | Self::MessagesReceived { .. } => &[Messages],
             Self::Audited(_) => &[Audit],
             Self::Touched(_) => &[Changes],
-            Self::JobWentOn(_) => &[Jobs],
+            Self::JobWentOn(_) | Self::KeyDeleted(_) => &[Jobs],
         }
     }
 

@@ -214,8 +214,10 @@ impl Collection for Keys {
                 key.pass_to(by);
             })?,
             Command::Delete(name) => {
-                let gone = self.by_name.remove(&name);
-                gone.ok_or(Refusal::KeyNotFound(name))?;
+                return match self.by_name.remove(&name) {
+                    Some(_) => Ok(Output::with_effect(Effect::KeyDeleted(name))),
+                    None => Err(Refusal::KeyNotFound(name)),
+                };
             }
             Command::Touch(name) => {
                 if let Some(key) = self.by_name.get_mut(&name) {

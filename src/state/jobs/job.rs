@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::Beginning;
 use crate::base::clock::Timestamp;
 use crate::state::audit::NewEntry;
-use crate::state::{Authority, Command, Precondition, Refusal};
+use crate::state::{Authority, Command, Effect, Precondition, Refusal};
 
 /// A command of a job, with all that a proposal has of its own.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -86,6 +86,33 @@ impl Job {
             done: 0,
             failed: 0,
         }
+    }
+
+    /// The job after its key or account has been deleted or renamed. `None` if `effect` is about another.
+    pub(super) fn with_owner_after(&self, effect: &Effect) -> Option<Self> {
+        // No key or account can have a name with a space.
+        let deleted = |name: &str| format!("{name} (deleted)");
+        let (by, authority) = match (effect, &self.authority) {
+            (Effect::KeyDeleted(key), Authority::Key(own)) if key == own => {
+                (deleted(&self.by), Authority::Key(deleted(own)))
+            }
+            (Effect::UserDeleted(user), authority) if **user == *self.by => {
+                (deleted(user), authority.clone())
+            }
+            (Effect::UserRenamed { from, to }, authority) if **from == *self.by => {
+                let authority = match authority {
+                    Authority::Assistant(_) => Authority::Assistant(to.clone()),
+                    other => other.clone(),
+                };
+                (to.to_string(), authority)
+            }
+            _ => return None,
+        };
+        Some(Self {
+            by,
+            authority,
+            ..*self
+        })
     }
 
     pub fn is_over(&self) -> bool {

@@ -282,6 +282,16 @@ impl Jobs {
         Ok(Output::default())
     }
 
+    /// Jobs belong to a key or an account, not to whoever has that name later.
+    fn follow_owner(&mut self, effect: &Effect) {
+        let changed = self.by_number.iter().filter_map(|(number, job)| {
+            let job = job.with_owner_after(effect)?;
+            Some((*number, Arc::new(job)))
+        });
+        let changed: Vec<_> = changed.collect();
+        self.by_number.extend(changed);
+    }
+
     fn drop_lines(&mut self, job: u64) {
         self.expected.remove_job(job);
         while let Some((place, piece)) = self.next(job) {
@@ -316,8 +326,10 @@ impl Collection for Jobs {
     }
 
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
-        if let Effect::JobWentOn(progress) = effect {
-            self.note(cx, *progress);
+        match effect {
+            Effect::JobWentOn(progress) => self.note(cx, *progress),
+            effect if cx.format >= 3 => self.follow_owner(&effect),
+            _ => {}
         }
         Output::default()
     }
