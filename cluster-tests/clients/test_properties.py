@@ -42,6 +42,7 @@ def stored(node, key):
         ("xmpp.upload.url", "http://files.example.org", "https://"),
         ("ldap.searchFilter", "(objectClass=", "an LDAP filter"),
         ("ldap.port", "70000", "a port"),
+        ("ldap.vcard-mapping", "<vCard><FN>{cn}</vCard>", "a vCard in XML"),
         ("xmpp.domain", "example.org, example.com", "read-only"),
         ("xmpp.domain.", "example.com", "read-only"),
     ],

@@ -166,7 +166,10 @@ impl Settings {
             suffix: field(state, &properties::LDAP_USERNAME_SUFFIX),
             name: Template::of_field(&field(state, &properties::LDAP_NAME)),
             email: field(state, &properties::LDAP_EMAIL),
-            vcard: vcard.map(Template::of_vcard).transpose().map_err(wrong)?,
+            vcard: vcard
+                .map(Template::of_vcard)
+                .transpose()
+                .map_err(|expected| wrong(format!("ldap.vcard-mapping must be {expected}")))?,
             groups: groups(state)?,
             adopts: properties::LDAP_ADOPT_ACCOUNTS.get(state),
         }))

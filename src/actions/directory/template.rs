@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::base::document::Element;
+use crate::actions::properties::ldap;
 use crate::base::xml::{Place, escaped, is_allowed};
 use crate::ldap::Entry;
 
@@ -70,14 +70,9 @@ impl Template {
     }
 
     /// # Errors
-    /// It is no vCard. The text says so.
+    /// It is no vCard. The text says what was expected.
     pub fn of_vcard(text: &str) -> Result<Self, &'static str> {
-        let root = Element::parse(text);
-        if root.is_none_or(|root| !root.tag.ends_with("vCard")) {
-            return Err(
-                "ldap.vcard-mapping is no vCard in XML, such as <vCard xmlns='vcard-temp'><FN>{cn}</FN></vCard>",
-            );
-        }
+        ldap::vcard(text)?;
         let (parts, is_xml) = (parse(text), true);
         Ok(Self { parts, is_xml })
     }

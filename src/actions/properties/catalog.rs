@@ -251,7 +251,7 @@ properties! {
     /// The attribute with the email address.
     LDAP_EMAIL: Text = "ldap.emailField", ldap_attribute("mail"), trimmed;
     /// A vCard template with attribute names in braces; if unset, users edit their own vCards.
-    LDAP_VCARD: Text = "ldap.vcard-mapping", Text::OPTIONAL, trimmed;
+    LDAP_VCARD: Text = "ldap.vcard-mapping", Text::OPTIONAL.checked(ldap::vcard).fail_closed(), trimmed;
     /// The filter that selects groups, such as (objectClass=group).
     LDAP_GROUP_FILTER: Text = "ldap.groupSearchFilter", LDAP_FILTER, trimmed;
     /// The attribute with the name of a group; an empty value disables group sync.

@@ -1,5 +1,6 @@
 //! Syntax checks for the `ldap.*` properties. Each error says what a valid value looks like.
 
+use crate::base::document::Element;
 use crate::ldap::is_filter;
 
 pub fn port(text: &str) -> Result<(), &'static str> {
@@ -19,6 +20,13 @@ pub fn filter(text: &str) -> Result<(), &'static str> {
     let combined = format!("(&(cn=x){})", filter_text(text).replace("{0}", "x"));
     let expected = "an LDAP filter, such as (objectClass=person)";
     is_filter(&combined).then_some(()).ok_or(expected)
+}
+
+pub fn vcard(text: &str) -> Result<(), &'static str> {
+    let root = Element::parse(without_wrapping(text));
+    let is_valid = root.is_some_and(|root| root.tag.ends_with("vCard"));
+    let expected = "a vCard in XML, such as <vCard xmlns='vcard-temp'><FN>{cn}</FN></vCard>";
+    is_valid.then_some(()).ok_or(expected)
 }
 
 /// A filter without the XML escaping that it has in Openfire's configuration file.
