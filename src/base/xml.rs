@@ -1,5 +1,7 @@
 //! Escapes text for XML (sections 2.2 and 2.4 of XML 1.0).
 
+use std::ops::Range;
+
 /// Where text stands, which decides what has to be escaped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
@@ -16,12 +18,10 @@ pub fn is_allowed(c: char) -> bool {
 /// Appends text so that it cannot become markup. Characters that XML 1.0 cannot hold are left out.
 pub fn escape(out: &mut String, text: &str, place: Place) {
     let mut written = 0;
-    for (at, byte) in text.bytes().enumerate() {
-        if let Some((width, replacement)) = replacement(byte, &text.as_bytes()[at..], place) {
-            out.push_str(&text[written..at]);
-            out.push_str(replacement);
-            written = at + width;
-        }
+    for (range, replacement) in replacements(text, place) {
+        out.push_str(&text[written..range.start]);
+        out.push_str(replacement);
+        written = range.end;
     }
     out.push_str(&text[written..]);
 }
@@ -35,13 +35,26 @@ pub fn escaped(text: &str, place: Place) -> String {
 
 /// The length of [`escaped`] text, without escaping it.
 pub fn escaped_len(text: &str, place: Place) -> usize {
-    let bytes = text.as_bytes();
-    let replaced = (0..bytes.len()).filter_map(|at| replacement(bytes[at], &bytes[at..], place));
-    replaced.fold(text.len(), |len, (width, new)| len + new.len() - width)
+    let replaced = replacements(text, place);
+    replaced.fold(text.len(), |len, (range, new)| {
+        len + new.len() - range.len()
+    })
+}
+
+/// The characters that cannot stand as they are, and what to write for each.
+fn replacements(text: &str, place: Place) -> impl Iterator<Item = (Range<usize>, &'static str)> {
+    // Letters need no closer look, and most text consists of them.
+    let candidates = text.bytes().enumerate();
+    let candidates = candidates.filter(|(_, byte)| *byte <= b'>' && *byte != b' ' || *byte == 0xef);
+    candidates.filter_map(move |(at, byte)| {
+        let (width, new) = replacement(byte, &text.as_bytes()[at..], place)?;
+        Some((at..at + width, new))
+    })
 }
 
 /// What to write for the character that begins with `byte`, and its width, if it cannot stand as it
 /// is. Readers turn white space in an attribute into spaces, so it is escaped, too.
+#[inline]
 fn replacement(byte: u8, rest: &[u8], place: Place) -> Option<(usize, &'static str)> {
     let replacement = match (byte, place) {
         (b'&', _) => "&amp;",

@@ -66,7 +66,7 @@ fn clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
     let what = ["a login", "an archived message", "a chat state"];
     for (at, what) in what.iter().enumerate() {
         let [now, before] = costs.map(|costs| costs[at] / plan.rounds as f64);
-        let what = format!("processor for {what}");
+        let what = format!("CPU time for {what}");
         table.pair(
             &what,
             "µs",
