@@ -351,24 +351,25 @@ fn an_update_sets_what_it_names_and_replaces_properties() {
 fn many_passwords_take_longer_than_one_request_may() {
     let node = Node::configured("[limits]\nrequest_timeout_s = 1\n[hashing]\nthreads = 1\n");
     let client = node.client().patience(Duration::from_secs(300));
-    let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"50000"}"#;
+    let rounds = r#"{"key":"sasl.scram-sha-1.iteration-count","value":"10000"}"#;
     client.body("POST", "/system/properties", rounds).is(201);
+    // Many quick hashes, so that no single one takes a second on a busy machine.
     let many = |count: usize| {
         let user = |n| format!(r#"{{"username":"u{n}","password":"x"}}"#);
         let users: Vec<String> = (0..count).map(user).collect();
         format!(r#"{{"users":[{}]}}"#, users.join(","))
     };
     let began = Instant::now();
-    client.body("POST", "/users", &many(120)).is(201);
+    client.body("POST", "/users", &many(600)).is(201);
     let took = began.elapsed();
     assert!(took > Duration::from_secs(1), "{took:?} proves nothing");
     // A name that is taken is found before the passwords are hashed.
     let began = Instant::now();
     client
-        .body("POST", "/users", &many(121))
+        .body("POST", "/users", &many(601))
         .fails(409, EXISTS, CREATE, "u0");
     assert!(began.elapsed() < took / 2);
-    assert_eq!(client.get("/users/u120").status, 404);
+    assert_eq!(client.get("/users/u600").status, 404);
 }
 
 #[test]
