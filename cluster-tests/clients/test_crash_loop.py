@@ -4,9 +4,12 @@
 invitations became an entry that needs more than 1 GiB. `HEARTH_BIN=<that binary> python test_crash_loop.py` writes them again.
 """
 
+import fcntl
+import os
 import pathlib
 import re
 import shutil
+import tempfile
 
 import pytest
 
@@ -30,6 +33,14 @@ def nodes():
     for node in started:
         if hasattr(node, "process"):
             node.kill()
+
+
+@pytest.fixture
+def fixed_addresses():
+    """Waits until no other test run on this machine uses `ADDRESSES`."""
+    with open(pathlib.Path(tempfile.gettempdir()) / f"hearth-crash-loop-{os.getuid()}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def small_nodes():
@@ -59,7 +70,7 @@ def archive(node):
 
 
 @pytest.mark.skipif(not shutil.which("prlimit"), reason="needs prlimit (util-linux)")
-def test_a_cluster_that_runs_out_of_memory_at_one_entry_reports_it_and_starts_after_skipping_it(nodes):
+def test_a_cluster_that_runs_out_of_memory_at_one_entry_reports_it_and_starts_after_skipping_it(fixed_addresses, nodes):
     nodes += small_nodes()
     for number, node in enumerate(nodes, 1):
         unpack(STORES / f"{number}.tar.xz", node.folder.name)

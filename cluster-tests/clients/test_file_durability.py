@@ -52,8 +52,12 @@ def address(node):
 
 
 def node_id(node):
-    members = eventually(lambda: (answer := node.api("GET", "/cluster/nodes", own=True)).ok and answer.json(), "the members")
-    return max(member["id"] for member in members if member["address"] == address(node))
+    def listed():
+        """A node that has just joined may not have applied its own entry yet."""
+        answer = node.api("GET", "/cluster/nodes", own=True)
+        return answer.ok and [member["id"] for member in answer.json() if member["address"] == address(node)]
+
+    return max(eventually(listed, "the node among the members"))
 
 
 def hearth(node, *arguments):

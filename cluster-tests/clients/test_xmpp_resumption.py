@@ -140,9 +140,12 @@ def test_a_session_goes_on_at_another_node(nodes):
 
 def test_a_phone_that_changes_nodes_all_the_time_hears_everything_once(nodes):
     count = 150
+    moves = asyncio.Semaphore(0)
 
     async def talk(bob):
         for number in range(count):
+            if number % 30 == 29:  # however slow the machine is, the phone moves while Bob talks
+                await moves.acquire()
             bob.say(str(number))
             await asyncio.sleep(0.01)
 
@@ -155,6 +158,7 @@ def test_a_phone_that_changes_nodes_all_the_time_hears_everything_once(nodes):
                     while True:
                         heard.append((await ann.until(lambda one: one.find(f"{CLIENT}body") is not None)).find(f"{CLIENT}body").text)
             place += 1
+            moves.release()
             if place % 2:
                 ann.stream.close()  # else the old node still believes in it
             assert (await ann.resume(nodes[place % 3])).tag == f"{SM}resumed"
