@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use data_encoding::HEXLOWER;
+use sha1::{Digest, Sha1};
 
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
@@ -20,6 +22,8 @@ use super::properties::{RELAY_SECRET, RELAY_SERVERS};
 const VALID: Duration = Duration::from_secs(24 * 3600);
 /// Logins end on the hour, so a client that asks again soon gets the same one.
 const HOUR: i64 = 3600 * 1000;
+/// The longest username that is used unhashed, in bytes. STUN allows 508 with the timestamp (RFC 8489).
+const USER_ID_MAX: usize = 256;
 
 /// The kinds of servers, their usual ports and transports, and whether they need a login.
 const KINDS: [(&str, u16, &str, bool); 4] = [
@@ -61,13 +65,24 @@ pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<Login> {
     let secret = RELAY_SECRET.get(state)?;
     let expires = now.later(VALID).millis();
     let expires = Timestamp(expires - expires.rem_euclid(HOUR) + HOUR);
-    let username = format!("{}:{user}", expires.seconds());
+    let username = format!("{}:{}", expires.seconds(), turn_user_id(user));
     let password = ScramHash::Sha1.hmac(secret.as_bytes(), username.as_bytes());
     Some(Login {
         username,
         password: STANDARD.encode(password),
         expires,
     })
+}
+
+/// The username itself, or its hash if a TURN server might reject it. coturn refuses backslashes, which
+/// escaped JIDs contain (XEP-0106), and names that look like SQL.
+fn turn_user_id(user: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || matches!(c, '.' | '-' | '_');
+    if user.len() <= USER_ID_MAX && user.chars().all(is_plain) && !user.contains("select") {
+        return user.to_owned();
+    }
+    // No username contains a slash, so this cannot collide with one.
+    format!("sha1/{}", HEXLOWER.encode(&Sha1::digest(user)))
 }
 
 /// The first address that is none.

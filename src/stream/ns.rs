@@ -140,6 +140,12 @@ pub const PUBSUB_APPROVAL: &str = "http://jabber.org/protocol/pubsub#subscribe_a
 pub const BOOKMARK_LIST: &str = "storage:bookmarks";
 /// The hash of a user's picture in presence (XEP-0153).
 pub const VCARD_UPDATE: &str = "vcard-temp:x:update";
+/// Legacy message events, which Spark sends (XEP-0022).
+pub const MESSAGE_EVENTS: &str = "jabber:x:event";
+/// Openfire's query for the names of shared groups.
+pub const SHARED_GROUPS: &str = "http://www.jivesoftware.org/protocol/sharedgroup";
+/// The form with the contact addresses of a server (XEP-0157).
+pub const SERVER_INFO: &str = "http://jabber.org/network/serverinfo";
 /// Slots to upload files (XEP-0363).
 pub const UPLOAD: &str = "urn:xmpp:http:upload:0";
 /// Servers by which clients call each other (XEP-0215).

@@ -8,7 +8,7 @@ use sha1::{Digest, Sha1};
 
 use super::iq::register;
 use super::stream::Element;
-use super::{ns, pubsub};
+use super::{contact_addresses, ns, pubsub};
 use crate::actions::Service;
 use crate::actions::pubsub::access::has_accounts;
 use crate::actions::relays::relays;
@@ -48,7 +48,7 @@ fn options(state: &State) -> [bool; 3] {
 
 /// What the server is and can do now.
 pub fn server_info(state: &State) -> Element {
-    info_with(options(state))
+    info_with(options(state)).with_children(contact_addresses::form(state))
 }
 
 fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
@@ -72,13 +72,19 @@ fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
 pub fn of_server(service: &Service) -> Element {
     // Every login needs one of these.
     static VERSIONS: [OnceLock<String>; 8] = [const { OnceLock::new() }; 8];
-    let options = options(&service.local());
+    let state = service.local();
+    let options = options(&state);
     let [a, b, c] = options.map(usize::from);
-    let version = VERSIONS[4 * a + 2 * b + c].get_or_init(|| version(&info_with(options)));
+    let version = match contact_addresses::form(&state) {
+        Some(form) => version(&info_with(options).with_child(form)),
+        None => VERSIONS[4 * a + 2 * b + c]
+            .get_or_init(|| version(&info_with(options)))
+            .clone(),
+    };
     Element::new("c", ns::CAPS)
         .with_attr("hash", "sha-1")
         .with_attr("node", NODE)
-        .with_attr("ver", version.as_str())
+        .with_attr("ver", version)
 }
 
 /// The digest of an answer.

@@ -7,6 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
+use tokio::io::AsyncReadExt;
 use tokio::time::timeout;
 
 use super::login::ChannelBinding;
@@ -23,6 +24,8 @@ use super::wire::Wire;
 const WRITE_TIME: Duration = Duration::from_secs(30);
 /// How long the last words to a client may take.
 const CLOSE_TIME: Duration = Duration::from_secs(2);
+/// The most whitespace to skip before a TLS handshake, in bytes.
+const WHITESPACE_MAX: usize = 64;
 
 /// Why nothing more comes from a client.
 #[derive(Debug)]
@@ -205,9 +208,27 @@ impl Channel {
         self.flush().await
     }
 
-    /// Whether the client has sent more than was received.
-    pub fn has_unread(&self) -> bool {
-        !self.unread.is_empty()
+    /// Discards buffered whitespace. Returns false if anything else is buffered.
+    pub fn discard_whitespace(&mut self) -> bool {
+        let unread = std::mem::take(&mut self.unread);
+        unread.iter().all(u8::is_ascii_whitespace)
+    }
+
+    /// Skips whitespace that follows `<starttls/>` in a later TCP segment. A TLS record never starts
+    /// with such a byte.
+    pub async fn skip_to_handshake(&mut self) -> Result<(), Stop> {
+        let Wire::Tcp(socket) = &mut self.wire else {
+            return Ok(());
+        };
+        let mut byte = [0];
+        for _ in 0..WHITESPACE_MAX {
+            let count = socket.peek(&mut byte).await.map_err(|_| Stop::Lost)?;
+            if count == 0 || !byte.iter().all(u8::is_ascii_whitespace) {
+                break;
+            }
+            socket.read_u8().await.map_err(|_| Stop::Lost)?;
+        }
+        Ok(())
     }
 
     /// Negotiates TLS on a connection that has none, and expects a new stream. Returns what the

@@ -114,8 +114,11 @@ impl Negotiation<'_> {
         let success = identified(success, bound.jid.to_string()).with_child(answer);
         self.channel.relax(&Limits::AFTER_LOGIN);
         self.channel.put(&success);
-        self.channel
-            .put(&after_binding(features(&self.server.service)));
+        // A client that is offered stream management again enables it twice, which fails.
+        let is_managed = progress.management.is_some();
+        let features = features(&self.server.service);
+        let features = features.filter(|feature| !(is_managed && feature.is("sm", ns::SM)));
+        self.channel.put(&after_binding(features));
         Ok(Ok(Entry::Begins(Start::New(
             user,
             bound,

@@ -147,16 +147,31 @@ fn has_to_be_stored(stanza: &Element) -> bool {
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
     is_for_user
         && !has_hint(stanza, "no-store")
-        && (has_hint(stanza, "store") || !is_chat_state(stanza))
+        && (has_hint(stanza, "store") || !(is_chat_state(stanza) || is_message_event(stanza)))
+}
+
+/// Whether the message is only a legacy event such as "displayed" (XEP-0022). Like a chat state, it is
+/// dropped without an error if its recipient has left (RFC 6121 §8.5.3.2.1).
+fn is_message_event(stanza: &Element) -> bool {
+    let is_event = |child: &Element| child.is("x", ns::MESSAGE_EVENTS);
+    stanza.children().any(is_event)
+        && stanza
+            .children()
+            .all(|child| is_event(child) || accompanies_chat_state(child))
 }
 
 /// Whether the message has no more than a chat state, such as "is typing".
 pub fn is_chat_state(stanza: &Element) -> bool {
-    stanza.children().all(|child| match child.namespace() {
+    stanza.children().all(accompanies_chat_state)
+}
+
+/// Whether the element is a chat state, or metadata that has no content of its own.
+fn accompanies_chat_state(child: &Element) -> bool {
+    match child.namespace() {
         ns::CHAT_STATES | ns::HINTS | ns::STANZA_ID | ns::CARBONS | ns::DELAY => true,
         ns::CLIENT => child.name() == "thread",
         _ => false,
-    })
+    }
 }
 
 /// Whether the message is part of a conversation. Some clients send what belongs to one without a

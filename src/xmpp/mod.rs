@@ -42,6 +42,7 @@ mod client_state;
 mod clients;
 mod connection;
 mod consistency;
+mod contact_addresses;
 mod delivery;
 mod directed;
 mod dispatcher;

@@ -61,6 +61,7 @@ impl Negotiation<'_> {
             self.expect_starttls().await?;
             let proceed = Element::new("proceed", ns::TLS);
             self.channel.send(&proceed).await?;
+            self.channel.skip_to_handshake().await?;
             self.channel
                 .start_tls(&self.server.tls.for_starttls())
                 .await
@@ -185,16 +186,18 @@ impl Negotiation<'_> {
         }
     }
 
-    /// What comes behind the request for TLS, and before it, could be anybody's.
+    /// Rejects plaintext pipelined after `<starttls/>`, which anyone on the path could have injected
+    /// (CVE-2011-0411). Whitespace is dropped, because go-xmpp ends every element with a newline.
     async fn expect_starttls(&mut self) -> Result<(), Stop> {
-        let is_right = self.element().await?.is("starttls", ns::TLS);
-        if is_right && !self.channel.has_unread() {
+        let text = if !self.element().await?.is("starttls", ns::TLS) {
+            "the connection has to use TLS first"
+        } else if !self.channel.discard_whitespace() {
+            "unexpected data between the STARTTLS request and the TLS handshake"
+        } else {
             return Ok(());
-        }
+        };
         let error = StreamError::new(StreamCondition::PolicyViolation);
-        Err(error
-            .with_text("the connection has to use TLS first")
-            .into())
+        Err(error.with_text(text).into())
     }
 }
 

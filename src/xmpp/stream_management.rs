@@ -133,7 +133,11 @@ impl StreamManagement {
     pub fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
         let news = received.wrapping_sub(self.acked) as usize;
         if news > self.unacked.len() {
-            let error = StreamError::new(StreamCondition::UndefinedCondition);
+            let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
+            let detail = Element::new("handled-count-too-high", ns::SM)
+                .with_attr("h", received.to_string())
+                .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
+            let error = StreamError::new(StreamCondition::UndefinedCondition).with_detail(detail);
             return Err(error.with_text("more stanzas are acknowledged than were sent"));
         }
         self.acked = received;

@@ -213,6 +213,23 @@ properties! {
     /// The secret shared with the TURN servers (static-auth-secret in coturn).
     RELAY_SECRET: Text = "xmpp.relay.secret", Text::OPTIONAL;
 
+    // Contact addresses (XEP-0157)
+
+    /// The contact URIs for abuse reports, which clients can discover.
+    CONTACT_ABUSE: List = "xmpp.contact.abuse", List::new("", checks::uri);
+    /// The contact URIs of the administrators, which clients can discover.
+    CONTACT_ADMIN: List = "xmpp.contact.admin", List::new("", checks::uri);
+    /// The contact URIs for feedback, which clients can discover.
+    CONTACT_FEEDBACK: List = "xmpp.contact.feedback", List::new("", checks::uri);
+    /// The contact URIs for sales and marketing, which clients can discover.
+    CONTACT_SALES: List = "xmpp.contact.sales", List::new("", checks::uri);
+    /// The contact URIs for security reports, which clients can discover.
+    CONTACT_SECURITY: List = "xmpp.contact.security", List::new("", checks::uri);
+    /// The contact URIs of the service status page, which clients can discover.
+    CONTACT_STATUS: List = "xmpp.contact.status", List::new("", checks::uri);
+    /// The contact URIs for user support, which clients can discover.
+    CONTACT_SUPPORT: List = "xmpp.contact.support", List::new("", checks::uri);
+
     // LDAP directory
 
     /// The LDAP servers, separated by commas or spaces, each with an optional port; if empty, no

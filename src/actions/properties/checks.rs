@@ -47,6 +47,19 @@ pub fn https_url(text: &str) -> Checked {
     require(files::is_url(text), "an address that begins with https://")
 }
 
+pub fn uri(text: &str) -> Checked {
+    let (scheme, rest) = text.split_once(':').unwrap_or_default();
+    let is_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
+        && scheme
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
+    let is_rest = !rest.is_empty() && !rest.chars().any(|c| c.is_whitespace() || c.is_control());
+    require(
+        is_scheme && is_rest,
+        "a URI, such as mailto:help@example.org or xmpp:help@example.org",
+    )
+}
+
 pub fn relay_uri(text: &str) -> Checked {
     require(
         relays::unreadable(text).is_none(),

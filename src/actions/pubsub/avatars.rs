@@ -106,6 +106,22 @@ impl Service {
         self.act(caller, text, Command::Vcards(command)).await
     }
 
+    /// The bytes of `vcard` that count towards the size limit for users. A photo does not count if it
+    /// is stored as the avatar, or if the stored vCard already contains it.
+    pub fn counted_vcard_len(&self, state: &State, user: &Localpart, vcard: &str) -> usize {
+        if is_on(state) {
+            let split = self.split_vcard(state, user.clone(), Some(vcard.to_owned()));
+            if let Some(rest) = split.vcard.rest.filter(|rest| rest.len() < vcard.len()) {
+                return rest.len();
+            }
+        }
+        let picture = |vcard: &str| photo::take(vcard)?.1.bytes();
+        let stored = state.vcards.get(user).and_then(|stored| picture(stored));
+        let unchanged = stored.filter(|stored| picture(vcard).as_ref() == Some(stored));
+        let base64_len = unchanged.map_or(0, |bytes| bytes.len().div_ceil(3) * 4);
+        vcard.len().saturating_sub(base64_len)
+    }
+
     /// Takes a picture from the user who shows it, as an administrator. The rest of the vCard stays.
     ///
     /// # Errors
@@ -190,7 +206,12 @@ impl Service {
 /// Takes the photo out of a vCard, unless it is too large to be published.
 fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits) -> Split {
     let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
-    let fits = |photo: &Photo| photo.data.len() + AROUND <= most;
+    // The current avatar is not published again. It can exceed the limit if it was imported.
+    let is_current = |photo: &Photo| {
+        let both = state.pubsub.avatar(user).zip(photo.bytes());
+        both.is_some_and(|(avatar, bytes)| *avatar.id == *photo::digest(&bytes))
+    };
+    let fits = |photo: &Photo| photo.data.len() + AROUND <= most || is_current(photo);
     let taken = vcard.as_deref().and_then(photo::take);
     let taken = taken.filter(|(_, photo)| fits(photo));
     let (rest, photo) = match taken {

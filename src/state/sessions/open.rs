@@ -86,6 +86,26 @@ impl NewSession {
 }
 
 impl Sessions {
+    /// The detached sessions that must end so that `user` can open another one, longest detached
+    /// first. Connected sessions are never evicted.
+    fn to_evict(
+        &self,
+        cx: &Context,
+        user: &Localpart,
+        limit: usize,
+    ) -> Result<Vec<Arc<Session>>, Refusal> {
+        let over_user_limit = (self.of(user).count() + 1).saturating_sub(limit);
+        let excess = over_user_limit.max((self.len() + 1).saturating_sub(SESSIONS_MAX));
+        let is_evictable = |session: &&Arc<Session>| cx.format >= 3 && session.detached.is_some();
+        let mut detached: Vec<_> = self.of(user).filter(is_evictable).cloned().collect();
+        if detached.len() < excess {
+            return Err(Refusal::TooManySessions(user.to_string()));
+        }
+        detached.sort_by_key(|session| (session.detached, session.serial));
+        detached.truncate(excess);
+        Ok(detached)
+    }
+
     pub(super) fn open(
         &mut self,
         cx: &Context,
@@ -98,9 +118,10 @@ impl Sessions {
             return Err(Refusal::SessionExists(new.jid.to_string()));
         }
         let limit = PER_USER_MAX.min(new.limit as usize);
-        if !exists && (self.of(&name).count() >= limit || self.len() >= SESSIONS_MAX) {
-            return Err(Refusal::TooManySessions(name.to_string()));
-        }
+        let evicted = match exists {
+            true => Vec::new(),
+            false => self.to_evict(cx, &name, limit)?,
+        };
         // One that readers do not see is there if its node is gone.
         let old = self.stored(&new.jid).cloned().into_iter().collect();
         let reason = if exists {
@@ -109,6 +130,7 @@ impl Sessions {
             EndReason::NodeGone
         };
         let mut output = self.end(old, reason);
+        output.append(self.end(evicted, EndReason::Closed));
         let session = Arc::new(Session {
             jid: new.jid,
             serial: cx.index,

@@ -70,6 +70,8 @@ pub struct StreamError {
     pub condition: StreamCondition,
     /// More about it, for people; with [`StreamCondition::SeeOtherHost`] the host.
     pub text: Option<Cow<'static, str>>,
+    /// An application-specific condition (RFC 6120 §4.9.4).
+    pub detail: Option<Box<Element>>,
 }
 
 impl StreamError {
@@ -78,6 +80,7 @@ impl StreamError {
         Self {
             condition,
             text: None,
+            detail: None,
         }
     }
 
@@ -90,11 +93,20 @@ impl StreamError {
         }
     }
 
+    /// Adds an application-specific condition.
+    #[must_use]
+    pub fn with_detail(self, detail: Element) -> Self {
+        Self {
+            detail: Some(Box::new(detail)),
+            ..self
+        }
+    }
+
     /// What is sent before the stream ends.
     pub fn to_element(&self) -> Element {
         let condition = Element::new(self.condition.name(), ns::STREAM_ERRORS);
         let error = Element::new("error", ns::STREAMS);
-        match (&self.text, self.condition) {
+        let error = match (&self.text, self.condition) {
             (None, _) => error.with_child(condition),
             (Some(host), StreamCondition::SeeOtherHost) => {
                 error.with_child(condition.with_text(host.as_ref()))
@@ -105,7 +117,8 @@ impl StreamError {
                     .with_child(condition)
                     .with_child(about.with_text(text.as_ref()))
             }
-        }
+        };
+        error.with_children(self.detail.as_deref().cloned())
     }
 }
 

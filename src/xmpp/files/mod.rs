@@ -30,6 +30,9 @@ const SHARE: usize = 10;
 const LAST: Duration = Duration::from_secs(10);
 /// What clients may do.
 const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
+/// Precedes the slot's token in the query of a PUT URL, for clients that send no headers.
+pub const TOKEN_QUERY: &str = "token=";
+
 /// The file that a path is about. The name behind it is for people.
 fn id(request: &HttpRequest) -> Option<FileId> {
     let id = request.path().split('/').nth(1)?;

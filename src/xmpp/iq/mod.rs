@@ -14,6 +14,7 @@ mod relays;
 mod roster;
 mod search;
 mod server;
+mod shared_groups;
 mod upload;
 mod vcard;
 
@@ -188,6 +189,7 @@ fn service_at(session: &Session, to: &Jid) -> Option<To> {
     let services = [
         (pubsub_service(&state, domain), To::PubSub),
         (session.server.file_service(), To::Upload),
+        (upload::openfire_alias(session), To::Upload),
         (people_service(&state, domain), To::Search),
     ];
     let is_it = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
@@ -221,6 +223,7 @@ impl Request<'_> {
             ("metadata", ns::ARCHIVE) => self.archive_metadata().await,
             ("prefs", ns::ARCHIVE) => self.archive_preferences(),
             ("query", ns::ROSTER) => self.roster().await,
+            ("sharedgroup", ns::SHARED_GROUPS) => self.shared_groups(),
             ("blocklist", ns::BLOCKING) => self.blocklist(),
             ("block", ns::BLOCKING) => self.block().await,
             ("unblock", ns::BLOCKING) => self.unblock().await,

@@ -2,11 +2,14 @@
 
 use super::{Answer, Request, To};
 use crate::actions::files::{NoSlot, address, largest};
+use crate::base::jid::BareJid;
 use crate::state::State;
 use crate::state::files::Fault;
 use crate::xmpp::caps::{identity, info};
+use crate::xmpp::files::TOKEN_QUERY;
 use crate::xmpp::forms::report;
 use crate::xmpp::ns;
+use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
 /// The service in the list of the server's services.
@@ -21,26 +24,44 @@ pub fn service_info(state: &State) -> Element {
     info([identity], &features).with_child(form)
 }
 
+/// COMPAT(openfire): the address of Openfire's upload plugin, which Spark uses without discovery.
+pub fn openfire_alias(session: &Session) -> Option<BareJid> {
+    session.server.file_service()?;
+    BareJid::parse(&format!("httpfileupload.{}", session.service().domain())).ok()
+}
+
 impl Request<'_> {
     pub fn slot(&self) -> Answer {
         self.only_get()?;
         self.only_to(&[To::Upload])?;
         let (session, asked) = (self.session, self.payload);
-        let size = asked.attr("size").and_then(|size| size.parse().ok());
-        let (Some(name), Some(size)) = (asked.attr("filename"), size) else {
+        // COMPAT(openfire): Spark sends child elements in place of attributes.
+        let is_legacy = asked.attr("filename").is_none();
+        let parameter = |name: &str| match is_legacy {
+            true => Some(asked.child(name, ns::UPLOAD)?.text().into_owned()),
+            false => asked.attr(name).map(str::to_owned),
+        };
+        let size = parameter("size").and_then(|size| size.parse().ok());
+        let (Some(name), Some(size)) = (parameter("filename"), size) else {
             return Err(StanzaCondition::BadRequest.into());
         };
-        let kind = asked.attr("content-type").filter(|kind| !kind.is_empty());
+        let kind = parameter("content-type").filter(|kind| !kind.is_empty());
         let service = session.service();
         let base = session.server.files_url(&service.local());
         let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
-        let slot = service.new_slot(&session.user, name, size, kind);
+        let slot = service.new_slot(&session.user, &name, size, kind.as_deref());
         let (slot, token) = slot.map_err(|why| refused(&why, asked))?;
         let url = address(&base, &slot.id, &slot.name);
         let header = Element::new("header", ns::UPLOAD)
             .with_attr("name", "Authorization")
             .with_text(format!("Bearer {token}"));
-        let put = Element::new("put", ns::UPLOAD).with_attr("url", url.clone());
+        // Such clients also ignore the headers of a slot. Others keep the token out of the URL, which
+        // proxies may log.
+        let put_url = match is_legacy {
+            true => format!("{url}?{TOKEN_QUERY}{token}"),
+            false => url.clone(),
+        };
+        let put = Element::new("put", ns::UPLOAD).with_attr("url", put_url);
         let get = Element::new("get", ns::UPLOAD).with_attr("url", url);
         let slot = Element::new("slot", ns::UPLOAD).with_child(put.with_child(header));
         Ok(Some(slot.with_child(get)))

@@ -39,12 +39,29 @@ impl Request<'_> {
         vcard_of(self.session, &self.session.service().local(), owner).await
     }
 
+    /// An administrator or an import may have stored a vCard above the limit. Its user can still
+    /// save it, as long as it does not grow.
+    fn is_within_limit(&self, vcard: &str) -> bool {
+        if vcard.len() <= OWN_MAX {
+            return true;
+        }
+        let (service, user) = (self.session.service(), &self.session.user);
+        let state = service.local();
+        let counted = |vcard: &str| service.counted_vcard_len(&state, user, vcard);
+        let stored = state.vcards.get(user);
+        let stored = stored.and_then(|stored| Element::stored(stored).ok());
+        let stored_len = stored.map_or(0, |stored| counted(&stored.to_string()));
+        counted(vcard) <= OWN_MAX.max(stored_len)
+    }
+
     async fn set_vcard(&self) -> Answer {
         let text = self.payload.to_string();
-        if text.len() > OWN_MAX {
+        if !self.is_within_limit(&text) {
             let error = StanzaError::new(StanzaCondition::PolicyViolation);
             let most = OWN_MAX / 1024;
-            return Err(error.with_text(format!("a vCard has {most} KiB at most")));
+            return Err(error.with_text(format!(
+                "the vCard exceeds {most} KiB, or its photo exceeds the size limit for avatars"
+            )));
         }
         let (session, service) = (self.session, self.session.service());
         service.check_vcard_quota(&session.user, &text)?;

@@ -40,11 +40,7 @@ const SWITCHES: [Switch; 11] = [
     ("muc#roomconfig_allowinvites", "Everybody can invite", |s| {
         &mut s.can_occupants_invite
     }),
-    (
-        "muc#roomconfig_enablelogging",
-        "Messages are archived",
-        |s| &mut s.log_enabled,
-    ),
+    (ARCHIVING, "Messages are archived", |s| &mut s.log_enabled),
     (
         "x-muc#roomconfig_canchangenick",
         "Nicknames can be changed",
@@ -65,6 +61,10 @@ const SWITCHES: [Switch; 11] = [
         |s| &mut s.persistent,
     ),
 ];
+const ARCHIVING: &str = "muc#roomconfig_enablearchiving";
+/// Accepted in place of [`ARCHIVING`], but not offered: ejabberd's name, and COMPAT(openfire) the field
+/// that XEP-0045 defines as public logging. Monal turns that one off in every form that has it.
+const ARCHIVING_ALIASES: [&str; 2] = ["mam", "muc#roomconfig_enablelogging"];
 const PROTECTED: &str = "muc#roomconfig_passwordprotectedroom";
 const NAME: &str = "muc#roomconfig_roomname";
 const DESCRIPTION: &str = "muc#roomconfig_roomdesc";
@@ -169,6 +169,9 @@ pub fn form(room: &Room) -> Element {
 /// The settings with what an owner has filled in. Fields that are not there leave the old value.
 fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     let mut new = old.clone();
+    if let Some(value) = ARCHIVING_ALIASES.iter().find_map(|name| form.first(name)) {
+        new.log_enabled = is_true(&value)?;
+    }
     for (name, _, get) in SWITCHES.iter().filter(|(name, ..)| *name != PROTECTED) {
         if let Some(value) = form.first(name) {
             *get(&mut new) = is_true(&value)?;

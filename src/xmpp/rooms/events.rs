@@ -260,7 +260,6 @@ impl Server {
             .collect();
         let flags = [
             (shows_jids(&room), 100),
-            (room.settings.log_enabled, 170),
             (room.is_locked, 201),
             (is_renamed, 210),
         ];

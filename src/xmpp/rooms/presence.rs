@@ -20,9 +20,16 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
     let (service, serial) = (session.service(), session.serial);
     match stanza.attr("type") {
         None => {
-            let nick = to.resource.as_deref().and_then(nickname);
-            let nick = nick.ok_or(StanzaCondition::JidMalformed)?;
             let x = stanza.child("x", ns::MUC);
+            let nick = match (&to.resource, x) {
+                (Some(nick), _) => nickname(nick),
+                // COMPAT(openfire): Spark sends status changes to the bare JID of the room.
+                (None, None) => address(to)
+                    .ok()
+                    .and_then(|room| session.in_room(&service.local(), &room)?.resource),
+                (None, Some(_)) => None,
+            };
+            let nick = nick.ok_or(StanzaCondition::JidMalformed)?;
             let password = x.and_then(|x| x.child("password", ns::MUC));
             let entrant = Entrant {
                 create: None,

@@ -1,0 +1,26 @@
+//! COMPAT(openfire): lists the shared groups in a user's roster.
+//!
+//! Spark asks at each login, and does not offer to remove or rename the contacts in these groups.
+
+use std::collections::BTreeSet;
+
+use super::{Answer, Request, To};
+use crate::state::groups::Viewer;
+use crate::xmpp::ns;
+use crate::xmpp::stream::Element;
+
+impl Request<'_> {
+    pub fn shared_groups(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Server, To::Account])?;
+        let state = self.session.service().local();
+        let groups = state.groups.seen_by(Viewer::user(&self.session.jid.bare));
+        let titles = groups.into_iter().map(|(name, group)| group.title(name));
+        let titles: BTreeSet<_> = titles.collect();
+        let groups = titles
+            .into_iter()
+            .map(|title| Element::new("group", ns::SHARED_GROUPS).with_text(title.to_string()));
+        let list = Element::new("sharedgroup", ns::SHARED_GROUPS);
+        Ok(Some(list.with_children(groups)))
+    }
+}
