@@ -13,6 +13,7 @@ use crate::base::secrets::{Credential, ScramHash, Secret, Verifier};
 use crate::state::users::{Command as Users, Strengthening, User};
 use crate::state::{Command, State};
 
+use super::directory::Verdict;
 use super::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use super::{Service, ServiceError};
 
@@ -102,9 +103,12 @@ impl Service {
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`], or the cluster cannot answer.
-    pub async fn verify_user(&self, name: &str, password: Secret) -> Result<bool, ServiceError> {
+    pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
         let state = self.read().await?;
-        self.is_password(&state, name, password).await
+        match self.is_password_there(&state, name, &password).await? {
+            Some(verdict) => Ok(verdict),
+            None => Ok(self.is_local_password(&state, name, password).await?.into()),
+        }
     }
 
     /// The same in this state. An account that has weak keys alone gets better ones now that its
@@ -118,9 +122,18 @@ impl Service {
         name: &str,
         password: Secret,
     ) -> Result<bool, ServiceError> {
-        if let Some(is_right) = self.is_password_there(state, name, &password).await? {
-            return Ok(is_right);
+        match self.is_password_there(state, name, &password).await? {
+            Some(verdict) => Ok(verdict == Verdict::Accepted),
+            None => self.is_local_password(state, name, password).await,
         }
+    }
+
+    async fn is_local_password(
+        &self,
+        state: &State,
+        name: &str,
+        password: Secret,
+    ) -> Result<bool, ServiceError> {
         let keys = self.keys(state, name);
         let hasher = &self.parts.hasher;
         let is_right = hasher.verify(keys.clone(), password.clone()).await?;

@@ -83,12 +83,14 @@ fn checked(check: &Check) -> Markup {
 
 fn renewed(call: &Call, summary: &Summary) -> Markup {
     html! {
+        @for warning in &summary.warnings { p.notice { span { (warning) } } }
         @for held in &summary.held { p.notice { span { (held) } } }
         @if !summary.held.is_empty() {
             (call.act("directory", "renew", &[("confirmed", "yes")], "They have really left: lock them"))
         }
         p {
             (count(summary.people, "person", "people")) " found: " (summary.came) " new, " (summary.changed) " changed, "
+            (summary.renamed) " renamed, "
             (summary.left) " left. " (count(summary.changed_groups, "group has", "groups have")) " changed."
         }
         @if !summary.reasons.is_empty() {

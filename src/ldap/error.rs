@@ -37,6 +37,15 @@ impl From<Malformed> for LdapError {
 }
 
 impl LdapError {
+    /// Whether the failure is specific to this server, so that another one may succeed.
+    pub fn is_server_failure(&self) -> bool {
+        match self {
+            Self::Refused(outcome) => outcome.is_trouble(),
+            Self::Filter(_) => false,
+            _ => true,
+        }
+    }
+
     pub(super) fn filter(text: &str) -> impl FnOnce(BadFilter) -> Self {
         move |BadFilter| Self::Filter(text.to_owned())
     }
@@ -61,6 +70,9 @@ impl LdapError {
                 "is for another name".into()
             }
             CertificateError::UnknownIssuer => "was issued by nobody whom this node trusts".into(),
+            why if why.to_string().contains("CaUsedAsEndEntity") => {
+                "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
+            }
             why => format!("is not valid: {why}"),
         })
     }

@@ -59,6 +59,11 @@ impl Outcome {
         matches!(self.code, 1 | 2 | 3 | 7 | 8 | 11 | 13 | 51 | 52 | 80)
     }
 
+    /// Whether the server is `busy` or `unavailable`, whatever the request was about.
+    pub fn is_outage(&self) -> bool {
+        matches!(self.code, 51 | 52)
+    }
+
     fn name(&self) -> &'static str {
         match self.code {
             0 => "success",

@@ -97,6 +97,7 @@ fn new_names(command: &super::Command) -> Vec<&Localpart> {
         super::Command::Users(command) => match command {
             users::Command::Create(new) => new.iter().map(|user| &user.username).collect(),
             users::Command::Rename { to, .. } => vec![to],
+            users::Command::RenameEntry(rename) => vec![&rename.to],
             users::Command::Put(new) => new.accounts.iter().map(|(name, _)| name).collect(),
             users::Command::Renew(new) => new.people.iter().map(|one| &one.username).collect(),
             _ => Vec::new(),

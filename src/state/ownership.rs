@@ -192,6 +192,7 @@ mod tests {
         let crew = Renewed {
             name: "Crew".into(),
             dn: "cn=Crew".into(),
+            id: None,
             description: None,
             joined: vec![BareJid::parse("mira@example.org").unwrap()],
             left: Vec::new(),
@@ -381,6 +382,7 @@ mod tests {
                 username: name("mira"),
                 password: password.into(),
                 verifier: Some(Verifier::nobody(7000)),
+                outdated: None,
             })
         };
         let stored = |world: &World| {

@@ -31,7 +31,7 @@ use crate::base::stanza;
 use accounts::Accounts;
 
 pub use assistants::Trust;
-pub use directory::{Entry, Person, Renewal, Verified};
+pub use directory::{Entry, EntryId, EntryRename, Person, Renewal, Verified};
 
 /// A property of an account: key and value.
 pub type Property = (String, String);
@@ -151,6 +151,9 @@ pub enum Command {
     /// A password was right in the directory.
     #[serde(serialize_with = "Since::<2>::variant")]
     Remember(Verified),
+    /// Renames an account because its directory entry has a new username.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    RenameEntry(EntryRename),
 }
 
 /// Accounts as another server had them.
@@ -432,10 +435,8 @@ impl Collection for Users {
             Command::Entrust(trust) => self.entrust(cx, trust, facts),
             Command::Renew(renewal) => Ok(self.renew(cx, renewal)),
             Command::Miss(people) => Ok(self.miss(cx, people)),
-            Command::Remember(verified) => {
-                self.remember(cx, verified);
-                Ok(Output::default())
-            }
+            Command::Remember(verified) => Ok(self.remember(cx, verified)),
+            Command::RenameEntry(rename) => self.rename_entry(cx, rename),
         }
     }
 

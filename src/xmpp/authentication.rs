@@ -15,6 +15,7 @@ use super::ns;
 use super::session::VIA;
 use super::stream::{ClientHeader, Element, StreamCondition, StreamError, before_login};
 use super::stream_management::failed;
+use crate::actions::directory::Verdict;
 use crate::base::clock::Timestamp;
 use crate::base::ids;
 use crate::base::jid::Localpart;
@@ -168,7 +169,10 @@ impl Negotiation<'_> {
             return login.throttled();
         }
         match self.server.service.verify_user(name, password).await {
-            Ok(is_right) => login.password(is_right),
+            Ok(Verdict::Accepted) => login.password(true),
+            Ok(Verdict::Rejected) => login.password(false),
+            Ok(Verdict::PasswordExpired) => login.password_expired(),
+            Ok(Verdict::AccountDisabled) => login.account_disabled(),
             Err(_) => login.unavailable(),
         }
     }

@@ -4,7 +4,9 @@ use std::io::ErrorKind;
 
 use serde::Serialize;
 
-use super::logins::{bind, find};
+use super::bind::{Verdict, bind};
+use super::identity::missing_ids;
+use super::logins::find;
 use super::settings::{Settings, without_meaning};
 use super::{named, person};
 use crate::actions::{Caller, Service, ServiceError};
@@ -175,23 +177,30 @@ impl Service {
             Err(why) => return check.bad(STEP, why.to_string()),
         };
         let dn = &found.person.entry.dn;
-        let is_right = match password.is_empty() {
-            true => Ok(false),
-            false => bind(connection, dn, password, name.to_owned()).await,
-        };
-        match is_right {
-            Ok(true) if found.person.entry.disabled => {
+        let state = self.local();
+        let account = state.users.get(&found.person.username);
+        let account = account.and_then(|user| user.entry.as_ref());
+        if account.is_some_and(|account| account.is_other_than(&found.person.entry)) {
+            let says = format!(
+                "{dn} is a different person than the owner of the account {name}, and cannot log in until that account is deleted"
+            );
+            return check.bad(STEP, says);
+        }
+        match bind(connection, dn, password).await {
+            Ok(None) if found.person.entry.disabled => {
                 check.bad(
                     STEP,
                     format!("the password of {dn} is right, but the account is disabled there"),
                 );
             }
-            Ok(true) => check.good(STEP, format!("{name} can log in, as {dn}")),
-            Ok(false) => {
-                self.login_failed(caller.address, Some(name), VIA).await;
+            Ok(None) => check.good(STEP, format!("{name} can log in, as {dn}")),
+            Ok(Some(denial)) => {
+                if denial.verdict == Verdict::Rejected {
+                    self.login_failed(caller.address, Some(name), VIA).await;
+                }
                 check.bad(
                     STEP,
-                    format!("the directory does not take this password of {dn}"),
+                    format!("the directory refuses the login of {dn}: {}", denial.reason),
                 );
             }
             Err(trouble) => check.bad(STEP, trouble.to_string()),
@@ -205,6 +214,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     let (mut names, mut count) = (Vec::new(), 0_usize);
     let (mut unusable, mut first_reason) = (0_usize, None);
     let (mut has_names, mut has_mail) = (false, false);
+    let (mut without_id, mut shows_password_changes) = (0, false);
     for base in &settings.bases {
         let looked = async {
             let mut results = connection
@@ -214,6 +224,10 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                 count += 1;
                 match person::read(settings, &entry, Timestamp::now()) {
                     Ok(found) => {
+                        let account = &found.person.entry;
+                        without_id += usize::from(account.id.is_none());
+                        shows_password_changes |=
+                            !account.password.is_empty() || account.password_fingerprint.is_some();
                         has_names |= found.person.name.is_some();
                         has_mail |= found.person.email.is_some();
                         if names.len() < NAMED_MAX {
@@ -248,11 +262,19 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     if let Some(first) = first_reason {
         says.push_str(&format!("; {unusable} can have no account: {first}"));
     }
+    if let Some(warning) = missing_ids(settings, without_id) {
+        says.push_str("; ");
+        says.push_str(&warning);
+    }
     let has_domains = names.iter().any(|name| name.contains("\\40"));
     for (is_odd, hint) in [
         (
             has_domains,
             "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
+        ),
+        (
+            !shows_password_changes,
+            "; no entry has pwdChangedTime or pwdLastSet, so a password change revokes sessions and tokens only at the first login with the new password: enable the ppolicy overlay",
         ),
         (!has_names, "; nobody has a full name: check ldap.nameField"),
         (
@@ -331,7 +353,7 @@ fn advice(why: &LdapError, server: &Server) -> String {
         LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => OTHER_KIND.into(),
         LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and whether a firewall is between: TLS has mostly port 636, StartTLS port 389".into(),
         LdapError::Certificate(why) if why.contains("another name") => {
-            format!("Set ldap.host to the name that the certificate has, instead of {}", server.host)
+            format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
         }
         LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
         LdapError::Certificate(_) => "The directory server needs a new one".into(),

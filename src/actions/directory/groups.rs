@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use super::guard::is_odd;
+use super::identity::id_of;
+use super::person::SID;
 use super::renewal::Run;
 use super::settings::Groups;
 use super::{Trouble, dn};
@@ -15,6 +17,7 @@ use crate::base::xml::is_allowed;
 use crate::ldap::{Connection, Entry, LdapError, Search};
 use crate::state::Command;
 use crate::state::groups::{Command as Group, Renewed};
+use crate::state::users::EntryId;
 
 /// The longest name of a group, in bytes.
 const NAME_MAX: usize = 255;
@@ -27,6 +30,7 @@ const LEAVING_MAX: usize = 10;
 #[derive(Debug)]
 struct Found {
     dn: String,
+    id: Option<EntryId>,
     name: Arc<str>,
     description: Option<Box<str>>,
     members: Vec<Member>,
@@ -110,6 +114,19 @@ impl Run<'_> {
                 let Some(name) = entry.text(&groups.name) else {
                     continue;
                 };
+                let id = id_of(settings, &entry);
+                let bound = self
+                    .state
+                    .groups
+                    .get(name)
+                    .and_then(|old| old.entry.as_ref()?.id);
+                if bound.zip(id).is_some_and(|(bound, id)| bound != id) {
+                    self.summary.leave_out(format!(
+                        "{} is a different group than the existing group {name}, and is not synced until that one is deleted",
+                        entry.dn
+                    ));
+                    continue;
+                }
                 let is_good = name.len() <= NAME_MAX && name.chars().all(is_allowed);
                 if !is_good || !names.insert(name.to_owned()) {
                     let why = format!(
@@ -122,10 +139,15 @@ impl Run<'_> {
                 let description = entry.text(&groups.description);
                 let description: Option<String> =
                     description.map(|text| text.chars().take(DESCRIPTION_MAX).collect());
+                let mut members = members(connection, groups, &entry).await?;
+                let sid = entry.values(SID).first();
+                let primary = sid.and_then(|sid| self.primary_groups.get(sid));
+                members.extend(primary.into_iter().flatten().cloned().map(Member::User));
                 found.push(Found {
+                    id,
                     name: name.into(),
                     description: description.map(Into::into),
-                    members: members(connection, groups, &entry).await?,
+                    members,
                     dn: entry.dn,
                 });
             }
@@ -154,12 +176,14 @@ impl Run<'_> {
             let people = old.map(|old| old.people().cloned().collect::<BTreeSet<_>>());
             let people = people.unwrap_or_default();
             let entry = old.and_then(|old| old.entry.as_ref());
-            let is_same = entry.is_some_and(|entry| entry.gone.is_none() && *entry.dn == *group.dn)
-                && old.is_some_and(|old| old.description == group.description);
+            let is_same = entry.is_some_and(|entry| {
+                entry.gone.is_none() && *entry.dn == *group.dn && entry.id == group.id
+            }) && old.is_some_and(|old| old.description == group.description);
             if !is_same || new != people {
                 changes.push(Renewed {
                     name: Arc::clone(&group.name),
                     dn: group.dn.as_str().into(),
+                    id: group.id,
                     description: group.description.clone(),
                     joined: new.difference(&people).cloned().collect(),
                     left: people.difference(&new).cloned().collect(),

@@ -1,18 +1,21 @@
 //! Whether a password is right is known to the directory alone. While it is down, the keys of the last
 //! good password count for a while.
 
+use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
+use super::bind::{Verdict, bind};
+use super::identity::Bindings;
 use super::settings::Settings;
-use super::{Trouble, person};
+use super::{Trouble, no_servers, person};
 use crate::actions::properties::LDAP_OFFLINE_HOURS;
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
-use crate::ldap::{Connection, LdapError};
+use crate::ldap::{Connection, LdapError, Search, Server};
 use crate::state::users::{Command as User, Entry, Verified};
 use crate::state::{Command, State};
 use crate::telemetry::metrics::Bound;
@@ -25,6 +28,15 @@ const HOUR: Duration = Duration::from_secs(3600);
 /// How much longer a login may take because its keys are kept.
 const KEEPING_TIME: Duration = Duration::from_secs(2);
 
+/// What a server answered to a login.
+enum Attempt {
+    NoEntry,
+    Denied(Verdict),
+    Accepted(Box<person::Found>, IpAddr),
+    /// The server works, but failed on the bind of this user.
+    BindFailed(LdapError),
+}
+
 impl Service {
     /// Whether this is the password of somebody from the directory. `None` if it knows nobody of this
     /// name, or the account is a local one.
@@ -36,7 +48,7 @@ impl Service {
         state: &State,
         name: &str,
         password: &Secret,
-    ) -> Result<Option<bool>, ServiceError> {
+    ) -> Result<Option<Verdict>, ServiceError> {
         let user = state.users.get(name);
         let entry = user.and_then(|user| user.entry.as_deref());
         let is_on = state.properties.has_directory();
@@ -48,24 +60,25 @@ impl Service {
         }
         // Servers take a name without a password for nobody in particular, and say yes.
         if password.is_empty() {
-            return Ok(Some(false));
+            return Ok(Some(Verdict::Rejected));
         }
         let asked = match is_on {
             true => self.ask_there(state, &name, entry, password).await?,
             false => Err(super::unset()),
         };
         match (asked, entry) {
-            (Ok(is_right), Some(_)) => {
-                if is_right == Some(true) {
+            (Ok(verdict), _) => {
+                if verdict == Some(Verdict::Accepted) {
                     self.keep_keys(&name, password).await;
                 }
-                Ok(is_right)
+                Ok(verdict)
             }
-            (Ok(is_right), None) => Ok(is_right),
             (Err(trouble), Some(entry)) => {
                 tracing::warn!(%trouble, "a login goes by the last password that was right");
                 let is_right = self.is_last_password(state, &name, entry, password).await?;
-                is_right.map(Some).ok_or_else(|| trouble.into())
+                is_right
+                    .map(|is_right| Some(is_right.into()))
+                    .ok_or_else(|| trouble.into())
             }
             (Err(trouble), None) => Err(trouble.into()),
         }
@@ -78,7 +91,7 @@ impl Service {
         name: &Localpart,
         entry: Option<&Entry>,
         password: &Secret,
-    ) -> Result<Result<Option<bool>, Trouble>, ServiceError> {
+    ) -> Result<Result<Option<Verdict>, Trouble>, ServiceError> {
         let full = || {
             Bound::Directory.hit();
             ServiceError::Overloaded
@@ -95,58 +108,114 @@ impl Service {
             Ok(None) => return Ok(Err(super::unset())),
             Err(trouble) => return Ok(Err(trouble)),
         };
-        let asked = async {
-            match entry {
-                Some(entry) => self.binds(&settings, &entry.dn, password).await.map(Some),
-                None => self.meet(&settings, name, password).await,
+        let verdict = match self.try_servers(&settings, name, entry, password).await {
+            Err(trouble) => return Ok(Err(trouble)),
+            Ok(Attempt::BindFailed(why)) => {
+                let server = format!("bind of {name}");
+                return Ok(Err(Trouble::Server { server, why }));
+            }
+            Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
+            Ok(Attempt::Denied(verdict)) => Some(verdict),
+            Ok(Attempt::Accepted(..)) if entry.is_some() => Some(Verdict::Accepted),
+            Ok(Attempt::Accepted(found, peer)) => {
+                let caller = Caller::new("directory", peer, "LDAP");
+                Some(self.provision(&caller, *found).await?)
             }
         };
-        let silent = |_| Trouble::Server {
-            server: "its servers".into(),
-            why: LdapError::Silent,
-        };
-        let asked = timeout(PATIENCE, asked).await.map_err(silent);
-        let asked = asked.and_then(|asked| asked);
-        if asked.is_err() {
-            self.directory.rest(Some(Instant::now() + REST));
-        }
-        Ok(asked)
+        Ok(Ok(verdict))
     }
 
-    async fn binds(
-        &self,
-        settings: &Settings,
-        dn: &str,
-        password: &Secret,
-    ) -> Result<bool, Trouble> {
-        let (mut connection, server) = self.connect_directory(settings).await?;
-        bind(&mut connection, dn, password, server).await
-    }
-
-    /// Logs in somebody whom the last renewal has not seen, such as a new colleague.
-    async fn meet(
+    /// Repeats the login on the next server until one gives an answer.
+    async fn try_servers(
         &self,
         settings: &Settings,
         name: &Localpart,
+        entry: Option<&Entry>,
         password: &Secret,
-    ) -> Result<Option<bool>, Trouble> {
-        let (mut connection, server) = self.open_directory(settings).await?;
-        let found = find(&mut connection, settings, name).await;
-        let found = found.map_err(|why| Trouble::Server {
-            server: server.clone(),
-            why,
-        })?;
-        let Some(found) = found else {
-            return Ok(None);
-        };
-        let caller = Caller::new("directory", connection.peer, "LDAP");
-        let is_right = bind(&mut connection, &found.person.entry.dn, password, server).await?;
-        if is_right && let Err(error) = self.welcome(&caller, found).await {
-            return Err(Trouble::Setting(format!(
-                "{name} cannot be taken over: {error}"
-            )));
+    ) -> Result<Attempt, Trouble> {
+        let servers = self.directory.failover_order(settings);
+        // A silent server must leave time for the others.
+        let share = PATIENCE / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
+        let mut outcome = Err(no_servers());
+        for server in servers {
+            let attempt = timeout(
+                share,
+                self.try_server(settings, server, name, entry, password),
+            )
+            .await;
+            match attempt.unwrap_or_else(|_| Err(Trouble::at(server, LdapError::Silent))) {
+                Ok(failed @ Attempt::BindFailed(_)) => outcome = Ok(failed),
+                Ok(attempt) => {
+                    self.directory.prefer(server);
+                    return Ok(attempt);
+                }
+                Err(trouble) => {
+                    tracing::warn!(%trouble, "an LDAP server failed during a login");
+                    let is_final = !trouble.is_server_failure();
+                    outcome = outcome.or(Err(trouble));
+                    if is_final {
+                        break;
+                    }
+                }
+            }
         }
-        Ok(Some(is_right))
+        if outcome.is_err() {
+            self.directory.rest(Some(Instant::now() + REST));
+        }
+        outcome
+    }
+
+    /// Looks the user up, since the entry may have moved or been replaced, and binds as it.
+    async fn try_server(
+        &self,
+        settings: &Settings,
+        server: &Server,
+        name: &Localpart,
+        entry: Option<&Entry>,
+        password: &Secret,
+    ) -> Result<Attempt, Trouble> {
+        let mut connection = self.open_directory(settings, server).await?;
+        let found = look_up(&mut connection, settings, name, entry).await;
+        let Some(found) = found.map_err(|why| Trouble::at(server, why))? else {
+            return Ok(Attempt::NoEntry);
+        };
+        match bind(&mut connection, &found.person.entry.dn, password).await {
+            Ok(None) if found.person.entry.disabled => {
+                Ok(Attempt::Denied(Verdict::AccountDisabled))
+            }
+            Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
+            Ok(Some(denial)) => {
+                tracing::info!(user = %name, reason = %denial.reason, "the directory refused a login");
+                Ok(Attempt::Denied(denial.verdict))
+            }
+            Err(LdapError::Refused(outcome)) if !outcome.is_outage() => {
+                Ok(Attempt::BindFailed(LdapError::Refused(outcome)))
+            }
+            Err(why) => Err(Trouble::at(server, why)),
+        }
+    }
+
+    /// Creates or renames the account of a user whom no sync has seen under this name.
+    async fn provision(
+        &self,
+        caller: &Caller,
+        mut found: person::Found,
+    ) -> Result<Verdict, ServiceError> {
+        let (state, name) = (self.read().await?, found.person.username.clone());
+        if let Some(rename) = Bindings::of(&state).resolve(&state, &mut found) {
+            found.person.username = name.clone();
+            self.rename_entry(caller, rename).await?;
+        }
+        if found.person.username != name {
+            // The entry has several usernames, and its account has another one of them.
+            return Ok(Verdict::Rejected);
+        }
+        let id = found.person.entry.id;
+        self.welcome(caller, found).await?;
+        // Another account may have taken the name in the meantime.
+        let state = self.read().await?;
+        let entry = state.users.get(&name).and_then(|user| user.entry.as_ref());
+        Ok(entry.is_some_and(|entry| entry.id == id).into())
     }
 
     /// Whether this is the password that was right there the last time. `None` if that was too long
@@ -211,7 +280,11 @@ impl Service {
                     .await?,
             ),
         };
+        // Where the directory dates password changes, the sync revokes. Active Directory accepts
+        // the old password for a while, which would look like another change here.
+        let is_changed = !is_known && entry.verified.is_some() && entry.password.is_empty();
         let verified = Verified {
+            outdated: (is_changed && state.nodes.format() >= 3).then(|| user.verifier.clone()),
             username: name.clone(),
             password: entry.password.clone(),
             verifier,
@@ -253,16 +326,41 @@ pub(super) async fn find(
     Ok(None)
 }
 
-/// Whether the directory takes the password.
-pub(super) async fn bind(
+/// The entry to bind as. For an existing account that is never the entry of a different person.
+async fn look_up(
     connection: &mut Connection,
-    dn: &str,
-    password: &Secret,
-    server: String,
-) -> Result<bool, Trouble> {
-    match connection.bind(dn, password.expose()).await {
-        Ok(()) => Ok(true),
-        Err(LdapError::Refused(outcome)) if !outcome.is_trouble() => Ok(false),
-        Err(why) => Err(Trouble::Server { server, why }),
+    settings: &Settings,
+    name: &Localpart,
+    account: Option<&Entry>,
+) -> Result<Option<person::Found>, LdapError> {
+    let found = find(connection, settings, name).await?;
+    let Some(account) = account else {
+        return Ok(found);
+    };
+    let is_own = |found: &person::Found| {
+        let entry = &found.person.entry;
+        let has_same_id = account.id.is_some() && account.id == entry.id;
+        has_same_id || (found.usernames.contains(name) && !account.is_other_than(entry))
+    };
+    if let Some(found) = found.filter(is_own) {
+        return Ok(Some(found));
+    }
+    // The username may be ambiguous or changed, or a wrong filter may be holding the sync.
+    let filter = format!("({}=*)", settings.username);
+    let search = Search {
+        scope: 0,
+        ..settings.search_people(&account.dn, &filter)
+    };
+    let mut results = connection.search(search).await?;
+    let mut found = None;
+    loop {
+        match results.next().await {
+            Ok(Some(entry)) => {
+                let read = person::read(settings, &entry, Timestamp::now()).ok();
+                found = found.or(read.filter(is_own));
+            }
+            Err(why) if why.is_server_failure() => return Err(why),
+            Ok(None) | Err(_) => return Ok(found),
+        }
     }
 }

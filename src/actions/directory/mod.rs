@@ -2,14 +2,17 @@
 //!
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
 //! - [`person`], [`template`] and [`groups`] say what entries mean here.
+//! - [`identity`] ties accounts to entries, across renames and reused usernames.
 //! - [`renewal`] compares the directory with the state every few minutes, at the leader.
 //! - [`logins`] asks the directory whether a password is right, at the node where the client is.
 //! - [`check`] tries all of it step by step, for operators.
 
+mod bind;
 mod check;
 mod dn;
 mod groups;
 mod guard;
+mod identity;
 mod logins;
 mod person;
 mod renewal;
@@ -27,6 +30,7 @@ use tokio::sync::Semaphore;
 use super::{Service, ServiceError};
 use crate::ldap::{self, Connection, LdapError, Server};
 
+pub use bind::Verdict;
 pub use check::Check;
 pub use renewal::Summary;
 use settings::Settings;
@@ -46,6 +50,8 @@ pub struct Directory {
     queue: Semaphore,
     /// Until when nobody asks a directory that did not answer.
     rests: Mutex<Option<Instant>>,
+    /// The server that answered last. It is tried first.
+    preferred: Mutex<Option<String>>,
     trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
     /// What came of the last renewal here. Only one is under way.
     renewal: tokio::sync::Mutex<Summary>,
@@ -57,6 +63,7 @@ impl Default for Directory {
             places: Semaphore::new(AT_ONCE),
             queue: Semaphore::new(AT_ONCE + WAITING_MAX),
             rests: Mutex::default(),
+            preferred: Mutex::default(),
             trust: Mutex::default(),
             renewal: tokio::sync::Mutex::default(),
         }
@@ -67,6 +74,26 @@ impl Directory {
     /// Leaves the directory alone until this time.
     fn rest(&self, until: Option<Instant>) {
         *self.rests.lock().unwrap_or_else(PoisonError::into_inner) = until;
+    }
+
+    /// The servers in the order in which to try them.
+    fn failover_order<'s>(&self, settings: &'s Settings) -> Vec<&'s Server> {
+        let preferred = self
+            .preferred
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let mut servers: Vec<&Server> = settings.servers.iter().collect();
+        servers.sort_by_key(|server| preferred.as_ref() != Some(&named(server)));
+        servers
+    }
+
+    /// Records that a server has completed an operation.
+    fn prefer(&self, server: &Server) {
+        *self
+            .preferred
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Some(named(server));
+        self.rest(None);
     }
 
     fn rests(&self) -> bool {
@@ -85,6 +112,22 @@ pub enum Trouble {
     Trust(io::Error),
     #[error("{server}: {why}")]
     Server { server: String, why: LdapError },
+}
+
+impl Trouble {
+    fn at(server: &Server, why: LdapError) -> Self {
+        let server = named(server);
+        Self::Server { server, why }
+    }
+
+    /// Whether to repeat the operation on the next server.
+    fn is_server_failure(&self) -> bool {
+        matches!(self, Self::Server { why, .. } if why.is_server_failure())
+    }
+}
+
+fn no_servers() -> Trouble {
+    Trouble::Setting("ldap.host names no server".into())
 }
 
 impl From<Trouble> for ServiceError {
@@ -117,38 +160,21 @@ impl Service {
         Ok(config)
     }
 
-    /// A connection to the first server that can be reached.
-    async fn connect_directory(
+    /// Connects to a server and binds as `ldap.adminDN`.
+    async fn open_directory(
         &self,
         settings: &Settings,
-    ) -> Result<(Connection, String), Trouble> {
-        let trust = self.trust()?;
-        let mut first = None;
-        for server in &settings.servers {
-            match Connection::open(server, &trust).await {
-                Ok(connection) => {
-                    self.directory.rest(None);
-                    return Ok((connection, named(server)));
-                }
-                Err(why) => {
-                    let server = named(server);
-                    first.get_or_insert(Trouble::Server { server, why });
-                }
-            }
-        }
-        Err(first.unwrap_or_else(|| Trouble::Setting("ldap.host names no server".into())))
-    }
-
-    /// The same, logged in as the reader of the directory.
-    async fn open_directory(&self, settings: &Settings) -> Result<(Connection, String), Trouble> {
-        let (mut connection, server) = self.connect_directory(settings).await?;
+        server: &Server,
+    ) -> Result<Connection, Trouble> {
+        let opened = Connection::open(server, &self.trust()?).await;
+        let mut connection = opened.map_err(|why| Trouble::at(server, why))?;
         if let Some((dn, password)) = &settings.reader {
             let bound = connection.bind(dn, password.expose()).await;
             bound.map_err(|why| Trouble::Server {
-                server: format!("{server}, as {dn}"),
+                server: format!("{}, as {dn}", named(server)),
                 why,
             })?;
         }
-        Ok((connection, server))
+        Ok(connection)
     }
 }

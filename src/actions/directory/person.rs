@@ -2,6 +2,7 @@
 
 use sha2::{Digest, Sha256};
 
+use super::identity::id_of;
 use super::settings::Settings;
 use crate::actions::users::{NAME_MAX, USERNAME_MAX};
 use crate::base::clock::Timestamp;
@@ -17,6 +18,13 @@ const LOCKED: &str = "pwdAccountLockedTime";
 const LOCK: &str = "nsAccountLock";
 /// When the password was changed.
 const CHANGED: [&str; 2] = ["pwdLastSet", "pwdChangedTime"];
+const PASSWORD: &str = "userPassword";
+/// Prefixes of salted hash schemes. A fingerprint of any other value would help to guess the password.
+const SALTED: [&str; 5] = ["{SSHA", "{SMD5}", "{CRYPT}$", "{PBKDF2", "{ARGON2}"];
+/// Active Directory's security identifier. Its last four bytes are the relative identifier (RID).
+pub const SID: &str = "objectSid";
+/// The RID of the user's primary group, which does not list the user in `member`.
+const PRIMARY_GROUP: &str = "primaryGroupID";
 
 /// The bit of [`CONTROL`] that an administrator sets.
 const DISABLED: u32 = 2;
@@ -31,6 +39,10 @@ const EPOCH: i64 = 11_644_473_600_000;
 pub struct Found {
     pub person: Person,
     pub vcard: Option<String>,
+    /// All values of the username attribute. LDAP gives them no order.
+    pub usernames: Vec<Localpart>,
+    /// The SID of the primary group.
+    pub primary_group: Option<Vec<u8>>,
 }
 
 /// What has to be asked for. Some attributes come only to those who name them.
@@ -39,7 +51,8 @@ pub fn attributes(settings: &Settings) -> Vec<String> {
     let mut names: Vec<String> = fields.into();
     names.extend(settings.name.attributes());
     names.extend(settings.vcard.iter().flat_map(|vcard| vcard.attributes()));
-    names.extend([CONTROL, EXPIRES, LOCKED, LOCK].map(str::to_owned));
+    names.extend([CONTROL, EXPIRES, LOCKED, LOCK, SID, PRIMARY_GROUP, PASSWORD].map(str::to_owned));
+    names.extend(settings.id_attributes.iter().cloned());
     names.extend(CHANGED.map(str::to_owned));
     names.sort_unstable();
     names.dedup();
@@ -51,10 +64,8 @@ pub fn attributes(settings: &Settings) -> Vec<String> {
 pub fn read(settings: &Settings, entry: &ldap::Entry, now: Timestamp) -> Result<Found, String> {
     let given = entry.text(&settings.username);
     let given = given.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
-    let given = given.strip_suffix(&*settings.suffix).unwrap_or(given);
-    let username = Localpart::parse(&escape_node(given)).ok();
-    let username = username.filter(|name| name.chars().count() <= USERNAME_MAX);
-    let username = username.ok_or_else(|| format!("{given} can be no user name"))?;
+    let username =
+        username(settings, given).ok_or_else(|| format!("{given} can be no user name"))?;
     let short = |text: &str| -> Option<Box<str>> {
         let text: String = text.trim().chars().take(NAME_MAX).collect();
         (!text.is_empty()).then(|| text.into())
@@ -70,12 +81,50 @@ pub fn read(settings: &Settings, entry: &ldap::Entry, now: Timestamp) -> Result<
             password: password.unwrap_or_default().into(),
             disabled: is_disabled(entry, now),
             has_vcard: vcard.is_some(),
+            id: id_of(settings, entry),
+            password_fingerprint: password_fingerprint(entry)
+                .filter(|_| settings.has_format_3 && password.is_none()),
             ..Entry::default()
         },
         vcard: None,
     };
     person.entry.digest = digest(&person, vcard.as_deref());
-    Ok(Found { person, vcard })
+    Ok(Found {
+        person,
+        vcard,
+        usernames: usernames(settings, entry),
+        primary_group: primary_group(entry),
+    })
+}
+
+fn username(settings: &Settings, value: &str) -> Option<Localpart> {
+    let suffix = &settings.suffix;
+    let parts = value.split_at_checked(value.len().saturating_sub(suffix.len()));
+    let parts = parts.filter(|(_, end)| end.to_lowercase() == suffix.to_lowercase());
+    let name = Localpart::parse(&escape_node(parts.map_or(value, |(name, _)| name))).ok();
+    name.filter(|name| name.chars().count() <= USERNAME_MAX)
+}
+
+fn usernames(settings: &Settings, entry: &ldap::Entry) -> Vec<Localpart> {
+    let values = entry.values(&settings.username).iter();
+    let texts = values.filter_map(|value| std::str::from_utf8(value).ok());
+    texts
+        .filter_map(|text| username(settings, text.trim()))
+        .collect()
+}
+
+fn primary_group(entry: &ldap::Entry) -> Option<Vec<u8>> {
+    let rid: u32 = entry.text(PRIMARY_GROUP)?.parse().ok()?;
+    let (domain, _) = entry.values(SID).first()?.split_last_chunk::<4>()?;
+    Some([domain, rid.to_le_bytes().as_slice()].concat())
+}
+
+fn password_fingerprint(entry: &ldap::Entry) -> Option<[u8; 8]> {
+    let hash = entry.text(PASSWORD)?;
+    let scheme = hash.to_ascii_uppercase();
+    let digest: [u8; 32] = Sha256::digest(hash).into();
+    let is_salted = SALTED.iter().any(|salted| scheme.starts_with(salted));
+    digest.first_chunk().copied().filter(|_| is_salted)
 }
 
 fn is_disabled(entry: &ldap::Entry, now: Timestamp) -> bool {

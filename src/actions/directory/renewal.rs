@@ -4,20 +4,22 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde::Serialize;
 
 use super::guard::is_odd;
+use super::identity::{Bindings, missing_ids};
 use super::settings::Settings;
-use super::{Trouble, dn, person};
+use super::{Trouble, dn, no_servers, person};
 use crate::actions::credentials::is_admin;
 use crate::actions::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
 use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
-use crate::ldap::{self, Connection, LdapError};
-use crate::state::users::{Command as User, Entry, Person, Renewal};
+use crate::ldap::{self, Connection, LdapError, Server};
+use crate::state::users::{Command as User, Entry, EntryRename, Person, Renewal};
 use crate::state::{Authority, Command, State};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -28,6 +30,8 @@ const TOGETHER_BYTES: usize = 256 << 10;
 const NAMED_MAX: usize = 100;
 /// How many accounts are deleted in one renewal.
 const REMOVED_MAX: usize = 1000;
+/// How many accounts one sync may always rename without confirmation.
+const UNCONFIRMED_RENAMES: usize = 3;
 
 /// What came of a renewal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -37,6 +41,8 @@ pub struct Summary {
     pub people: usize,
     pub came: usize,
     pub changed: usize,
+    /// How many accounts followed a new username.
+    pub renamed: usize,
     /// Who is locked since, because the directory lacks him.
     pub left: usize,
     /// Whose accounts were deleted, because the directory has lacked them for long.
@@ -48,6 +54,7 @@ pub struct Summary {
     /// How many entries were left out. The first are named.
     pub left_out: usize,
     pub reasons: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 impl Summary {
@@ -71,6 +78,10 @@ pub(super) struct Run<'r> {
     /// Everybody who was found, by the names of their entries.
     pub(super) found: HashMap<dn::Key, Localpart>,
     pub(super) names: HashSet<Localpart>,
+    /// The users of each primary group, by its SID.
+    pub(super) primary_groups: HashMap<Vec<u8>, Vec<Localpart>>,
+    renames: Vec<EntryRename>,
+    without_id: usize,
     batch: Vec<Person>,
     bytes: usize,
 }
@@ -92,10 +103,48 @@ impl Service {
         };
         let settings = Settings::read(&state)?;
         let settings = settings.ok_or_else(super::unset)?;
-        let (mut connection, server) = self.open_directory(&settings).await?;
+        let mut outcome = Err(no_servers().into());
+        for server in self.directory.failover_order(&settings) {
+            let connection = match self.open_directory(&settings, server).await {
+                Ok(connection) => connection,
+                Err(trouble) if trouble.is_server_failure() => {
+                    tracing::warn!(%trouble, "an LDAP server failed during a sync");
+                    outcome = Err(trouble.into());
+                    continue;
+                }
+                Err(trouble) => return Err(trouble.into()),
+            };
+            let has_failed = AtomicBool::new(false);
+            let source = (server, connection, &has_failed);
+            outcome = self
+                .sync_from(source, &settings, caller, is_confirmed, &mut last)
+                .await;
+            if outcome.is_ok() {
+                self.directory.prefer(server);
+            }
+            if !has_failed.into_inner() {
+                break;
+            }
+        }
+        outcome
+    }
+
+    /// Syncs from one server. Sets `has_failed` if the next server should be tried.
+    async fn sync_from(
+        &self,
+        (server, mut connection, has_failed): (&Server, Connection, &AtomicBool),
+        settings: &Settings,
+        caller: Option<&Caller>,
+        is_confirmed: bool,
+        last: &mut Summary,
+    ) -> Result<Summary, ServiceError> {
+        let state = match caller {
+            Some(caller) => self.read_for(caller).await?,
+            None => self.read().await?,
+        };
         let mut run = Run {
             service: self,
-            settings: &settings,
+            settings,
             caller: match caller {
                 None => Caller::new("directory", connection.peer, "LDAP"),
                 // He decides when, and the directory what.
@@ -111,14 +160,23 @@ impl Service {
             is_confirmed,
             found: HashMap::new(),
             names: HashSet::new(),
+            primary_groups: HashMap::new(),
+            renames: Vec::new(),
+            without_id: 0,
             batch: Vec::new(),
             bytes: 0,
         };
-        let failed = |why| Trouble::Server {
-            server: server.clone(),
-            why,
+        let failed = |why: LdapError| {
+            has_failed.store(why.is_server_failure(), Ordering::Relaxed);
+            Trouble::at(server, why)
         };
         run.people(&mut connection, &failed).await?;
+        if run.rename().await? {
+            // The renames may have freed names for new users.
+            run.restart().await?;
+            run.people(&mut connection, &failed).await?;
+        }
+        run.report_identities();
         run.leavers().await?;
         // Whoever is missing by mistake must not leave his groups.
         if run.summary.held.is_empty() {
@@ -127,6 +185,11 @@ impl Service {
         let Run {
             caller, summary, ..
         } = run;
+        if summary.warnings != last.warnings {
+            for warning in &summary.warnings {
+                tracing::warn!("LDAP sync: {warning}");
+            }
+        }
         if !summary.held.is_empty() && summary.held != last.held {
             let text = AuditText::with(
                 "people or groups seem to be missing in the directory",
@@ -156,7 +219,9 @@ impl Service {
     }
 
     fn with_vcard(&self, state: &State, found: person::Found) -> Person {
-        let person::Found { mut person, vcard } = found;
+        let person::Found {
+            mut person, vcard, ..
+        } = found;
         if let Some(vcard) = vcard {
             let (split, photo) = self.split_vcard_of_directory(state, &person.username, vcard);
             (person.vcard, person.entry.photo) = (Some(split.into()), photo);
@@ -172,11 +237,12 @@ impl Run<'_> {
         failed: &impl Fn(LdapError) -> Trouble,
     ) -> Result<(), ServiceError> {
         let (settings, filter) = (self.settings, self.settings.everybody());
+        let bindings = Bindings::of(&self.state);
         for base in &settings.bases {
             let search = settings.search_people(base, &filter);
             let mut results = connection.search(search).await.map_err(failed)?;
             while let Some(entry) = results.next().await.map_err(failed)? {
-                self.take(&entry);
+                self.take(&bindings, &entry);
                 if self.batch.len() >= TOGETHER || self.bytes >= TOGETHER_BYTES {
                     self.flush().await?;
                 }
@@ -186,14 +252,81 @@ impl Run<'_> {
         self.flush().await
     }
 
-    /// Notes somebody, and what is new of him.
-    fn take(&mut self, entry: &ldap::Entry) {
-        let found = match person::read(self.settings, entry, Timestamp::now()) {
+    /// Renames the accounts whose entries have a new username. Returns whether there were any.
+    async fn rename(&mut self) -> Result<bool, ServiceError> {
+        let (known, count) = (self.state.users.of_directory(), self.renames.len());
+        if !self.is_confirmed && count > UNCONFIRMED_RENAMES && is_odd(known, count, self.percent())
+        {
+            self.renames.clear();
+            self.summary.held.push(format!(
+                "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or rename their accounts with hearth directory renew --confirm"
+            ));
+        }
+        // One rename can free the name that another one needs.
+        loop {
+            let state = self.service.read_for(&self.caller).await?;
+            let (mut claimed, before) = (HashSet::new(), self.summary.renamed);
+            for rename in std::mem::take(&mut self.renames) {
+                if state.users.contains(&rename.to) || !claimed.insert(rename.to.clone()) {
+                    self.renames.push(rename);
+                    continue;
+                }
+                match self
+                    .service
+                    .rename_entry(&self.caller, rename.clone())
+                    .await
+                {
+                    Ok(()) => self.summary.renamed += 1,
+                    Err(ServiceError::Refused(_) | ServiceError::OverBudget(_)) => {
+                        self.renames.push(rename)
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+            if self.summary.renamed == before {
+                return Ok(before > 0);
+            }
+        }
+    }
+
+    /// Prepares a second pass over the users.
+    async fn restart(&mut self) -> Result<(), ServiceError> {
+        self.state = self.service.read_for(&self.caller).await?;
+        self.found.clear();
+        self.names.clear();
+        self.primary_groups.clear();
+        self.renames.clear();
+        self.summary.reasons.clear();
+        (self.summary.left_out, self.without_id) = (0, 0);
+        Ok(())
+    }
+
+    fn report_identities(&mut self) {
+        for EntryRename { from, to, .. } in std::mem::take(&mut self.renames) {
+            self.summary.leave_out(format!(
+                "{from} is now {to} in the directory, but keeps the old username while another account has the new one"
+            ));
+        }
+        let warning = missing_ids(self.settings, self.without_id);
+        self.summary.warnings.extend(warning);
+    }
+
+    /// Records a user, and queues what has changed.
+    fn take(&mut self, bindings: &Bindings, entry: &ldap::Entry) {
+        let mut found = match person::read(self.settings, entry, Timestamp::now()) {
             Ok(found) => found,
             Err(why) => return self.summary.leave_out(why),
         };
-        let name = &found.person.username;
+        let rename = bindings.resolve(&self.state, &mut found);
+        let (name, new) = (&found.person.username, &found.person.entry);
         let old = self.state.users.get(name);
+        let former = old.and_then(|old| old.entry.as_ref());
+        if former.is_some_and(|former| former.is_other_than(new)) {
+            return self.summary.leave_out(format!(
+                "{} is a different person than the owner of the account {name}, and gets no account until that one is deleted",
+                entry.dn
+            ));
+        }
         let is_local = old.is_some_and(|old| old.is_local());
         let adopts = self.settings.adopts && !is_admin(&self.state, &self.service.jid(name));
         if is_local && !adopts {
@@ -205,13 +338,23 @@ impl Run<'_> {
             return self.summary.leave_out(why);
         }
         self.found.insert(dn::key(&entry.dn), name.clone());
-        let former = old.and_then(|old| old.entry.as_ref());
-        let new = &found.person.entry;
+        self.renames.extend(rename);
+        self.without_id += usize::from(new.id.is_none());
+        if let Some(sid) = found.primary_group.take() {
+            self.primary_groups
+                .entry(sid)
+                .or_default()
+                .push(name.clone());
+        }
         let is_known = |former: &Arc<Entry>| {
             // Another picture is from a time without a directory.
             let shows_photo =
                 former.photo.is_none() || former.photo.as_ref() == self.state.vcards.photo(name);
-            former.digest == new.digest && former.gone.is_none() && shows_photo
+            former.digest == new.digest
+                && former.id == new.id
+                && former.password_fingerprint == new.password_fingerprint
+                && former.gone.is_none()
+                && shows_photo
         };
         if former.is_some_and(is_known) {
             return;

@@ -24,7 +24,7 @@ const WITHOUT_MEANING: [(&str, &str); 16] = [
     ("ldap.autoFollowAliasReferrals", "aliases are not followed"),
     (
         "ldap.autoFollowReferrals",
-        "other servers are not asked: name them in ldap.host",
+        "referrals are not followed; for several Active Directory domains, use a global catalog (port 3269)",
     ),
     ("ldap.clientSideSorting", "lists are always sorted"),
     ("ldap.connectionPoolEnabled", "there is nothing to choose"),
@@ -83,6 +83,10 @@ pub struct Settings {
     page: u32,
     people: String,
     pub username: String,
+    /// The attributes that can identify an entry, in order of preference.
+    pub id_attributes: Vec<String>,
+    /// Whether the cluster's format can store ids and password fingerprints.
+    pub has_format_3: bool,
     /// What stands behind each user name there, and not here.
     pub suffix: String,
     pub name: Template,
@@ -152,7 +156,15 @@ impl Settings {
         let is_deep = properties::LDAP_SUBTREE.get(state);
         let page = u32::try_from(properties::LDAP_PAGE_SIZE.get(state)).ok();
         let vcard = properties::LDAP_VCARD.get(state).map(without_wrapping);
+        let has_format_3 = state.nodes.format() >= 3;
+        let ids = properties::LDAP_ID.get(state).filter(|_| has_format_3);
+        let ids = ids.unwrap_or_default().split(',').map(str::trim);
         Ok(Some(Self {
+            id_attributes: ids
+                .filter(|name| !name.is_empty())
+                .map(str::to_owned)
+                .collect(),
+            has_format_3,
             servers: servers(state, hosts)?,
             bases: std::iter::once(base)
                 .chain(alternate)
@@ -193,7 +205,9 @@ impl Settings {
     /// Finds all groups below a name.
     pub fn search_groups<'s>(&self, base: &'s str, groups: &'s Groups) -> Search<'s> {
         let attributes = [&groups.name, &groups.description, &groups.member];
-        self.search(base, &groups.filter, attributes.map(Clone::clone).into())
+        let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
+        let attributes = attributes.chain([super::person::SID.to_owned()]);
+        self.search(base, &groups.filter, attributes.collect())
     }
 
     /// The filter that fits everybody.

@@ -261,6 +261,8 @@ properties! {
     LDAP_USER_FILTER: Text = "ldap.searchFilter", LDAP_FILTER, trimmed;
     /// The attribute with the username: sAMAccountName in Active Directory.
     LDAP_USERNAME: Text = "ldap.usernameField", ldap_attribute("uid"), trimmed;
+    /// The attributes with the permanent id of an entry, separated by commas; an empty value identifies entries by name.
+    LDAP_ID: Text = "ldap.idField", Text::new("objectGUID,entryUUID,nsUniqueId");
     /// A suffix that usernames have in the directory but not in Hearth.
     LDAP_USERNAME_SUFFIX: Text = "ldap.usernameSuffix", Text::OPTIONAL, trimmed;
     /// The attribute with the full name, or a template such as {givenName} {sn}.

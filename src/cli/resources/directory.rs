@@ -54,14 +54,16 @@ fn arguments() -> Vec<Arg> {
 }
 
 fn check(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
-    let mut asked = question(verb.target, &path(verb.target, |_| None)?)?.patient(WORK);
+    let asked = question(verb.target, &path(verb.target, |_| None)?)?.patient(WORK);
+    let mut login = Value::Null;
     if let Some(username) = text(matches, LOGIN) {
         let password = match matches.get_one::<PathBuf>(PASSWORD_FILE) {
             Some(file) => prompt::password_in(file)?,
             None => prompt::password(&format!("Password of {username}:"))?,
         };
-        asked = asked.json(&json!({ "username": username, "password": password }));
+        login = json!({ "username": username, "password": password });
     }
+    let asked = asked.json(&login);
     let answer: Value = shell.client.ask(&asked)?.json()?;
     match shell.output.is_for_people() {
         true => shell.output.copy(shown(&answer["steps"]).as_bytes())?,

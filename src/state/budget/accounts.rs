@@ -21,7 +21,9 @@ pub(super) fn users(command: &users::Command, size: usize, state: &State) -> Cos
             };
             Cost::bulk(size) + welcome * new.len()
         }
-        Rename { from, .. } => Cost::work(PER_REFERENCE * state.rosters.of(from).count()),
+        Rename { from, .. } | RenameEntry(users::EntryRename { from, .. }) => {
+            Cost::work(PER_REFERENCE * state.rosters.of(from).count())
+        }
         Put(_) | Renew(_) | Miss(_) => Cost::bulk(size),
         // What a deleted account leaves behind is removed in slices: see `state::cleanups`.
         Delete(_) | Update { .. } | Strengthen(_) | Entrust(_) | Remember(_) => Cost::default(),

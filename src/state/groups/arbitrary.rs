@@ -56,6 +56,7 @@ fn renewed() -> impl Strategy<Value = Renewed> {
         description: None,
         joined,
         left,
+        id: None,
     })
 }
 

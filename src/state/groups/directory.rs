@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Group, Groups, PEOPLE_MAX, Role};
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 use crate::base::jid::BareJid;
+use crate::state::users::EntryId;
 use crate::state::{Context, Output, Reply};
 
 /// Where a group comes from.
@@ -17,6 +19,9 @@ pub struct Entry {
     pub dn: Box<str>,
     /// Since when the directory lacks it.
     pub gone: Option<Timestamp>,
+    /// `None` if the directory provides no id, or the group has not been synced since format 3.
+    #[serde(with = "Since::<3>")]
+    pub id: Option<EntryId>,
 }
 
 /// What is new of a group in the directory.
@@ -27,6 +32,8 @@ pub struct Renewed {
     pub description: Option<Box<str>>,
     pub joined: Vec<BareJid>,
     pub left: Vec<BareJid>,
+    #[serde(with = "Since::<3>")]
+    pub id: Option<EntryId>,
 }
 
 impl Groups {
@@ -39,6 +46,7 @@ impl Groups {
             description,
             joined,
             left,
+            id,
         } in renewed
         {
             let old = self.get(&name).map(|group| Group::clone(group));
@@ -47,7 +55,7 @@ impl Groups {
             }
             let mut group = Group {
                 description,
-                entry: Some(Entry { dn, gone: None }),
+                entry: Some(Entry { dn, gone: None, id }),
                 ..old.unwrap_or_default()
             };
             for jid in &left {

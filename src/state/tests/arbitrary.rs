@@ -351,7 +351,7 @@ fn user() -> impl Strategy<Value = users::Command> {
             .prop_map(|(people, adopts)| users::Command::Renew(users::Renewal { people, adopts })),
         1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
         1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
-            users::Command::Remember(users::Verified { username, password: "1".into(), verifier })
+            users::Command::Remember(users::Verified { username, password: "1".into(), verifier, outdated: None })
         }),
     ]
 }

@@ -5,13 +5,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{User, Users};
+use super::{Changes, User, Users};
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 use crate::base::jid::Localpart;
 use crate::base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use crate::state::difference::difference;
 use crate::state::pubsub::Split;
-use crate::state::{Context, Effect, Event, Output, Reply};
+use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
+
+/// A hash of the attribute that identifies a directory entry for life, such as `entryUUID`.
+pub type EntryId = [u8; 16];
 
 /// What the directory says of an account that comes from it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,9 +36,31 @@ pub struct Entry {
     pub verified: Option<Timestamp>,
     /// The SHA-1 of the picture that comes from there. Without one people publish their own.
     pub photo: Option<Arc<str>>,
+    /// `None` if the directory provides no id, or the account has not been synced since format 3.
+    #[serde(with = "Since::<3>")]
+    pub id: Option<EntryId>,
+    /// A fingerprint of the salted password hash, where the directory has no password timestamp.
+    #[serde(with = "Since::<3>")]
+    pub password_fingerprint: Option<[u8; 8]>,
 }
 
 impl Entry {
+    /// Whether `found`, which has the username of this account, is a different person.
+    pub fn is_other_than(&self, found: &Self) -> bool {
+        match (self.id, found.id) {
+            (Some(own), Some(other)) => own != other,
+            // The user left before the account was bound, so the DN is the only evidence.
+            (None, Some(_)) => self.gone.is_some() && !self.dn.eq_ignore_ascii_case(&found.dn),
+            (_, None) => false,
+        }
+    }
+
+    fn has_same_password(&self, found: &Self) -> bool {
+        let fingerprints = self.password_fingerprint.zip(found.password_fingerprint);
+        (found.password.is_empty() || self.password == found.password)
+            && fingerprints.is_none_or(|(own, other)| own == other)
+    }
+
     /// Whether the directory keeps the account locked.
     pub fn is_closed(&self) -> bool {
         self.disabled || self.gone.is_some()
@@ -68,6 +94,17 @@ pub struct Verified {
     pub password: Box<str>,
     /// Its keys. `None` keeps those that there are.
     pub verifier: Option<Verifier>,
+    /// The cached credentials, if the password did not match them: it has been changed.
+    #[serde(with = "Since::<3>")]
+    pub outdated: Option<Verifier>,
+}
+
+/// A directory entry has a new username.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct EntryRename {
+    pub id: EntryId,
+    pub from: Localpart,
+    pub to: Localpart,
 }
 
 /// No password fits.
@@ -106,7 +143,10 @@ impl Users {
             let username = person.username.clone();
             let old = self.get(&username).cloned();
             let is_local = old.as_ref().is_some_and(|old| old.is_local());
-            if is_local && !adopts {
+            let former = old.as_ref().and_then(|old| old.entry.as_ref());
+            // Entries of older formats have no id, so this never applies to them.
+            let is_other = former.is_some_and(|former| former.is_other_than(&person.entry));
+            if is_other || (is_local && !adopts) {
                 continue;
             }
             output.append(self.renew_one(cx, old.clone(), person));
@@ -130,8 +170,7 @@ impl Users {
         } = person;
         let mut output = Output::default();
         let former = old.as_ref().and_then(|old| old.entry.clone());
-        let is_same_password =
-            |former: &Arc<Entry>| entry.password.is_empty() || former.password == entry.password;
+        let is_same_password = |former: &Arc<Entry>| former.has_same_password(&entry);
         let keeps_keys = former.as_ref().is_some_and(is_same_password);
         if old.is_none() {
             output.events.push(Event::UserCreated(username.clone()));
@@ -167,6 +206,21 @@ impl Users {
         output
     }
 
+    /// Renames the account that is bound to the entry, with everything that belongs to it.
+    pub(super) fn rename_entry(
+        &mut self,
+        cx: &Context,
+        rename: EntryRename,
+    ) -> Result<Output, Refusal> {
+        let EntryRename { id, from, to } = rename;
+        let entry = self.get(&from).and_then(|user| user.entry.as_ref());
+        if entry.is_none_or(|entry| entry.id != Some(id)) {
+            return Err(Refusal::UserNotFound(from.to_string()));
+        }
+        let raw_username = to.to_string();
+        self.rename(cx, from, to, raw_username, Changes::default())
+    }
+
     /// The directory lacks these people.
     pub(super) fn miss(&mut self, cx: &Context, people: Vec<Localpart>) -> Output {
         let mut output = Output::default();
@@ -195,21 +249,31 @@ impl Users {
         output
     }
 
-    /// Keeps the keys of a password for the time when the directory is down.
-    pub(super) fn remember(&mut self, cx: &Context, verified: Verified) {
+    /// Keeps the keys of a password for the time when the directory is down. If they replace
+    /// those of another password, its sessions and tokens are revoked.
+    pub(super) fn remember(&mut self, cx: &Context, verified: Verified) -> Output {
         let Verified {
             username,
             password,
             verifier,
+            outdated,
         } = verified;
+        let mut output = Output::default();
         let Some(user) = self.get(&username) else {
-            return;
+            return output;
         };
         let entry = user.entry.as_ref();
         let Some(entry) = entry.filter(|entry| entry.password == password && !entry.is_closed())
         else {
-            return;
+            return output;
         };
+        if let Some(outdated) = outdated {
+            // A concurrent login with the new password has already revoked them.
+            if outdated != user.verifier {
+                return output;
+            }
+            output.effects = expelled(&username);
+        }
         let user = User {
             verifier: verifier.unwrap_or_else(|| user.verifier.clone()),
             entry: Some(Arc::new(Entry {
@@ -219,6 +283,7 @@ impl Users {
             ..User::clone(user)
         };
         self.by_name.insert(username, Arc::new(user));
+        output
     }
 }
 

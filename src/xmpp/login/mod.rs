@@ -183,6 +183,16 @@ impl Login {
         }
     }
 
+    /// The password is correct, but the directory requires a new one.
+    pub fn password_expired(&mut self) -> Next {
+        self.fail(SaslFailure::CredentialsExpired)
+    }
+
+    /// The password is correct, but the directory has disabled the account.
+    pub fn account_disabled(&mut self) -> Next {
+        self.fail(SaslFailure::AccountDisabled)
+    }
+
     /// Too many logins have failed, so nobody looks at this one.
     pub fn throttled(&mut self) -> Next {
         self.fail(SaslFailure::Throttled)
