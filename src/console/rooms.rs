@@ -15,7 +15,7 @@ use super::fields::link;
 use super::listing::{Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::request::Call;
-use super::words::{ago, count, number};
+use super::words::{self, ago, count, number};
 
 impl Row for (&Localpart, &Arc<Room>) {
     const FIELDS: &'static [&'static str] = &[
@@ -113,7 +113,7 @@ fn table(call: &Call, service: &Domain, rooms: &Listing<(&Localpart, &Arc<Room>)
 }
 
 fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
-    let id = |what: &str| format!("{what}{}", room.since);
+    let id = |what: &str| words::id(what, name);
     let address = Address {
         service: service.clone(),
         room: name.clone(),

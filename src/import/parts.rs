@@ -68,13 +68,14 @@ impl Parts {
             Line::Node(node) if node.username.is_none() => Part::Rooms,
             Line::Directory(_)
             | Line::User(_)
+            | Line::AccountExtras(_)
             | Line::Vcard(_)
             | Line::Private(_)
             | Line::Blocks(_)
             | Line::Seen(_)
             | Line::Node(_) => Part::Users,
             Line::Roster(_) => Part::Contacts,
-            Line::Group(_) => Part::Groups,
+            Line::Group(_) | Line::GroupSharing(_) => Part::Groups,
             Line::Service(_) | Line::Room(_) | Line::Retired(_) | Line::RoomVcard(_) => Part::Rooms,
             Line::Message(message) if message.waits => Part::Messages,
             Line::Message(_) => Part::History,

@@ -41,6 +41,24 @@ pub enum Line {
     /// It comes after its room.
     RoomVcard(RoomVcard),
     Seen(Seen),
+    AccountExtras(AccountExtras),
+    GroupSharing(GroupSharing),
+}
+
+/// What the other server stored about an account that it did not own, such as an LDAP user.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountExtras {
+    pub username: String,
+    pub properties: Vec<(String, String)>,
+    pub locked: bool,
+}
+
+/// The shared roster settings of a group that the other server did not own, such as an LDAP group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupSharing {
+    pub name: String,
+    pub shared: bool,
+    pub sharing: Sharing,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,6 +6,7 @@
 //! an interruption. The audit log has an entry for its beginning and one for its end.
 
 pub mod check;
+mod directory;
 pub mod line;
 mod messages;
 mod nodes;
@@ -146,6 +147,8 @@ impl Service {
             Line::Property(_) => run.properties(only!(lines, Property)).await?,
             Line::Message(_) => run.messages(only!(lines, Message).collect()).await?,
             Line::Directory(_) => run.directory(only!(lines, Directory)).await?,
+            Line::AccountExtras(_) => run.account_extras(only!(lines, AccountExtras)).await?,
+            Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing)).await?,
             Line::Begin(_) | Line::End(_) => Vec::new(),
         };
         done.add(kind, fates);
@@ -174,7 +177,9 @@ impl Service {
         let begin = Command::Audit(Audit::BeginImport(import.id));
         self.act(caller, text, begin).await?;
         Ok(Done {
-            messages: state.messages.restored(&import.id),
+            messages: state
+                .messages
+                .resume_position(&import.id, state.nodes.format()),
             archive_days: self.config().xmpp.archive_days,
             ..Done::default()
         })

@@ -11,7 +11,7 @@ use crate::state::rooms::{
 use crate::state::services::Command as Services;
 use crate::state::{Command, groups};
 
-use super::line::{ChatService, Directory, Group, Property, Room, RoomName, RoomVcard};
+use super::line::{ChatService, Group, Property, Room, RoomName, RoomVcard};
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 
@@ -150,22 +150,6 @@ impl Run<'_> {
             Ok((shown(&name), fate, retire))
         };
         self.plan(all, shown, plan).await
-    }
-
-    /// Settings of a directory that is set here already stay.
-    pub(super) async fn directory(
-        &mut self,
-        all: impl Iterator<Item = Directory>,
-    ) -> Result<Fates, ServiceError> {
-        let mut fates = self.properties(all.flat_map(|one| one.settings)).await?;
-        if !self.caller.is_trying() {
-            let renewed = self.service.renew_directory(Some(self.caller), false).await;
-            if let Err(why) = renewed {
-                let why = format!("{why}. Mend it with hearth directory check, and import again");
-                fates.push(("people of the directory".into(), Fate::Refused(why)));
-            }
-        }
-        Ok(fates)
     }
 
     pub(super) async fn properties(

@@ -21,6 +21,8 @@ pub enum Fate {
     Different,
     /// It cannot be here. The text says why.
     Refused(String),
+    /// It was not stored because nobody here could read it. This is not an error.
+    Skipped,
 }
 
 /// What became of all things of one kind.
@@ -32,6 +34,8 @@ pub struct Tally {
     pub replaced: u64,
     pub different: u64,
     pub refused: u64,
+    /// Messages whose accounts or room do not exist.
+    pub skipped: u64,
     /// The names of those that differ.
     pub differing: Vec<String>,
     /// The names of those that were refused, each with the reason.
@@ -53,6 +57,7 @@ impl Tally {
     fn add(&mut self, name: String, fate: Fate) {
         match fate {
             Fate::New => self.new += 1,
+            Fate::Skipped => self.skipped += 1,
             Fate::Same => self.same += 1,
             Fate::Replaced => self.replaced += 1,
             Fate::Different => {
@@ -87,7 +92,11 @@ impl Tally {
     /// The same without those of which there are none.
     pub fn text(&self) -> String {
         let counts = self.counts();
-        let counts = counts.iter().filter(|(count, _)| *count > 0);
+        let skipped = [(self.skipped, "skipped (no such account or room)")];
+        let counts = counts
+            .iter()
+            .chain(&skipped)
+            .filter(|(count, _)| *count > 0);
         let counts: Vec<String> = counts
             .map(|(count, what)| format!("{count} {what}"))
             .collect();
@@ -101,6 +110,7 @@ impl Tally {
         self.replaced += other.replaced;
         self.different += other.different;
         self.refused += other.refused;
+        self.skipped += other.skipped;
         self.differing.extend(other.differing);
         self.reasons.extend(other.reasons);
         self.differing.truncate(NAMED_MAX);
@@ -172,6 +182,8 @@ impl Line {
             Self::Directory(_) => "directory",
             Self::RoomVcard(_) => "room vcards",
             Self::Seen(_) => "last seen",
+            Self::AccountExtras(_) => "external accounts",
+            Self::GroupSharing(_) => "external groups",
         }
     }
 

@@ -1,10 +1,10 @@
 //! Accounts: their keys and passwords, properties and locks.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::{Openfire, prepared, settings};
 use crate::actions::import::check;
-use crate::actions::import::line::{Account, Blocks, Line, Seen};
+use crate::actions::import::line::{Account, AccountExtras, Blocks, Line, Seen};
 use crate::actions::users::{KEY_MAX, NAME_MAX};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{Jid, Localpart};
@@ -15,6 +15,16 @@ use crate::stream::Element;
 
 /// The mechanisms that accounts can use here.
 const MECHANISMS: [&str; 2] = ["SCRAM-SHA-1", "SCRAM-SHA-256"];
+
+/// The account that Openfire's schema creates, and its publicly known password.
+const SCHEMA_ADMIN: (&str, &str) = ("admin", "admin");
+
+/// Openfire replaces the plain text with SCRAM credentials at the first login, so both are checked.
+fn has_default_password(name: &Localpart, password: Option<&str>, keys: &[Credential]) -> bool {
+    let (admin, default) = SCHEMA_ADMIN;
+    name.as_str() == admin
+        && (password == Some(default) || keys.iter().any(|key| key.verify(default)))
+}
 
 /// The keys in a row, if it has any.
 fn keys(row: &Row) -> Option<Credential> {
@@ -33,7 +43,7 @@ fn keys(row: &Row) -> Option<Credential> {
 impl Openfire {
     pub(super) fn settle_accounts(&mut self) {
         let mut rows = BTreeMap::<Localpart, Row>::new();
-        for row in self.take("ofuser") {
+        for row in self.take_if_used("ofuser", "user") {
             let given = row.name("username").to_owned();
             let Some(name) = prepared(&given) else {
                 self.report.lose(given, "no legal username");
@@ -73,6 +83,7 @@ impl Openfire {
             }
         }
         let locks = self.locks();
+        let has_passwords = self.uses_database("auth");
         let key = self.password_key();
         let mut opener = Opener::new(key.as_deref(), self.options.security.as_ref());
         let known: Vec<_> = rows
@@ -92,11 +103,19 @@ impl Openfire {
             credentials.sort_by_key(Credential::hash);
             credentials.dedup_by_key(|one| one.hash());
             let filled = |column| row.text(column).filter(|text: &&str| !text.is_empty());
+            let filled = |column| filled(column).filter(|_| has_passwords);
+            credentials.retain(|_| has_passwords);
             let encrypted = filled("encryptedpassword");
             let opened = encrypted
                 .and_then(|text| opener.open(text))
                 .filter(|text| !text.is_empty());
             let password = filled("plainpassword").map(str::to_owned).or(opened);
+            if has_default_password(&name, password.as_deref(), &credentials) {
+                let why = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
+                self.report.decide(name.to_string(), why);
+                self.names.insert(name);
+                continue;
+            }
             if password.is_none() && credentials.is_empty() && encrypted.is_some() {
                 let why = match key {
                     Some(_) => {
@@ -128,15 +147,8 @@ impl Openfire {
             let password = password.map(Secret::new);
             self.people.push(Person { account, password });
         }
-        for name in properties.into_keys() {
-            let why = "properties of an account that is not in this dump";
-            self.report.lose(name.to_string(), why);
-        }
-        for (name, end) in locks {
-            if self.has_others && !self.names.contains(&name) {
-                let why = "is locked, but the account is not in this dump: lock it again in Hearth";
-                self.report.lose(name.to_string(), why);
-            } else if let Some(end) = end.filter(|_| self.names.contains(&name)) {
+        for (name, end) in &locks {
+            if let Some(end) = end.filter(|_| self.is_known(name)) {
                 let why = format!(
                     "is locked until {}; here a lock does not end by itself",
                     end.to_stamp()
@@ -144,9 +156,49 @@ impl Openfire {
                 self.report.lose(name.to_string(), why);
             }
         }
-        self.report.count("accounts", self.names.len() as u64);
+        self.settle_extras(properties, locks.into_keys().collect());
+        self.report.count("accounts", self.people.len() as u64);
         self.settle_seen();
         self.settle_blocks();
+    }
+
+    /// Locks and properties of accounts that the dump does not contain, such as LDAP users.
+    fn settle_extras(
+        &mut self,
+        mut properties: HashMap<Localpart, Vec<(String, String)>>,
+        mut locked: BTreeSet<Localpart>,
+    ) {
+        let imported = self
+            .people
+            .iter()
+            .map(|person| person.account.username.as_str());
+        let imported: HashSet<&str> = imported.collect();
+        locked.retain(|name| !imported.contains(name.as_str()));
+        let names: BTreeSet<Localpart> = properties.keys().chain(&locked).cloned().collect();
+        for name in names {
+            let mut extras = AccountExtras {
+                username: name.to_string(),
+                properties: properties.remove(&name).unwrap_or_default(),
+                locked: locked.contains(&name),
+            };
+            if !self.is_known(&name) {
+                if !extras.properties.is_empty() {
+                    let why = "properties of an account that is not in this dump";
+                    self.report.lose(extras.username, why);
+                }
+                continue;
+            }
+            // The import may be running as this account.
+            if extras.locked && name.as_str() == SCHEMA_ADMIN.0 {
+                extras.locked = false;
+                let why =
+                    "is locked in Openfire, but stays unlocked in Hearth: lock it after the import";
+                self.report.decide(name.to_string(), why);
+            }
+            self.report
+                .count("locks and properties of external accounts", 1);
+            self.first.push(Line::AccountExtras(extras));
+        }
     }
 
     /// When people were online last. Openfire also keeps the words with which they left.

@@ -89,9 +89,15 @@ impl Openfire {
             self.report.lose(owner, why);
         }
         let vcards = std::mem::take(&mut documents.vcards).into_iter();
-        let (of_rooms, vcards) = vcards.partition(|(owner, _)| is_room(owner));
+        let (of_rooms, mut vcards): (BTreeMap<_, _>, _) =
+            vcards.partition(|(owner, _)| is_room(owner));
         documents.vcards = of_rooms;
         let elements = std::mem::take(&mut documents.elements);
+        if self.has_directory_vcards && !vcards.is_empty() {
+            let what = format!("{} vCards", std::mem::take(&mut vcards).len());
+            self.report
+                .lose(what, "ignored, because vCards come from the directory");
+        }
         let mut known = |counts: BTreeMap<String, u64>, what| -> u64 {
             let counts = counts.into_iter();
             let counts = counts.filter(|(name, _)| self.owner(name, what).is_some());
@@ -147,6 +153,9 @@ impl Openfire {
             return self.room_vcard(document);
         }
         prepared(&document.username).filter(|name| self.is_known(name))?;
+        if is_vcard && self.has_directory_vcards {
+            return None;
+        }
         if is_vcard {
             let document = mended(document);
             check::vcard(document.clone()).ok()?;

@@ -1,11 +1,11 @@
 //! Groups, and who sees them in contact lists.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use super::Openfire;
 use crate::actions::import::check;
-use crate::actions::import::line::{Group, Line};
+use crate::actions::import::line::{Group, GroupSharing, Line};
 use crate::base::jid::Domain;
 use crate::base::userref::user_reference;
 use crate::state::groups::Sharing;
@@ -17,15 +17,44 @@ const SHOWN: &str = "sharedRoster.showInRoster";
 const LISTED: &str = "sharedRoster.groupList";
 const DISPLAYED: &str = "sharedRoster.displayName";
 
+/// Property values by group name and property name.
+type Properties = HashMap<(String, String), String>;
+
+/// A group's shared roster settings, limited to the groups that `exists` accepts.
+fn sharing_of(name: &str, properties: &Properties, exists: impl Fn(&str) -> bool) -> GroupSharing {
+    let property = |key: &str| {
+        let value = properties.get(&(name.to_owned(), key.to_owned()));
+        value.map(String::as_str).unwrap_or_default()
+    };
+    let shown = property(SHOWN);
+    let listed = property(LISTED).split(',').map(str::trim);
+    let listed = listed.filter(|other| !other.is_empty() && exists(other));
+    let displayed = Some(property(DISPLAYED)).filter(|title| !title.is_empty());
+    GroupSharing {
+        name: name.to_owned(),
+        shared: matches!(shown, "onlyGroup" | "everybody"),
+        sharing: Sharing {
+            display_name: displayed.map(Arc::from),
+            with_everybody: shown == "everybody",
+            with_groups: listed.map(Arc::from).collect(),
+        },
+    }
+}
+
 impl Openfire {
+    /// Whether some groups are not in the database. The cluster may have them.
+    pub(super) fn has_external_groups(&self) -> bool {
+        !self.providers("group").is_empty()
+    }
+
     pub(super) fn settle_groups(&mut self, domain: &Domain) {
         let mut people = HashMap::<String, [Vec<String>; 2]>::new();
-        for mut row in self.take("ofgroupuser") {
+        for mut row in self.take_if_used("ofgroupuser", "group") {
             let (is_admin, group) = (row.is_set("administrator"), row.take("groupname"));
             let lists = people.entry(group.unwrap_or_default()).or_default();
             lists[usize::from(is_admin)].extend(row.take("username"));
         }
-        let mut properties = HashMap::<(String, String), String>::new();
+        let mut properties = Properties::new();
         for mut row in self.take("ofgroupprop") {
             let key = (
                 row.take("groupname").unwrap_or_default(),
@@ -38,26 +67,18 @@ impl Openfire {
             }
             properties.insert(key, row.take("propvalue").unwrap_or_default());
         }
-        let rows = self.take("ofgroup");
+        let rows = self.take_if_used("ofgroup", "group");
         let names: HashSet<String> = rows
             .iter()
             .map(|row| row.name("groupname").into())
             .collect();
+        let has_external = self.has_external_groups();
+        let exists = |name: &str| has_external || names.contains(name);
         for mut row in rows {
             let name = row.take("groupname").unwrap_or_default();
-            let property = |key: &str| {
-                let value = properties.get(&(name.clone(), key.to_owned()));
-                value.map(String::as_str).unwrap_or_default()
-            };
-            let shown = property(SHOWN);
-            let listed = property(LISTED).split(',').map(str::trim);
-            let listed = listed.filter(|other| names.contains(*other));
-            let displayed = Some(property(DISPLAYED)).filter(|title| !title.is_empty());
-            let sharing = Sharing {
-                display_name: displayed.map(Arc::from),
-                with_everybody: shown == "everybody",
-                with_groups: listed.map(Arc::from).collect(),
-            };
+            let GroupSharing {
+                shared, sharing, ..
+            } = sharing_of(&name, &properties, exists);
             let [mut members, mut admins] = people.remove(&name).unwrap_or_default();
             // Openfire may have somebody as both, who then is an administrator.
             let reference = |user: &String| user_reference(user, domain).ok();
@@ -77,7 +98,7 @@ impl Openfire {
             }
             let group = Group {
                 description: row.take("description"),
-                shared: matches!(shown, "onlyGroup" | "everybody"),
+                shared,
                 sharing,
                 admins,
                 members,
@@ -89,6 +110,17 @@ impl Openfire {
                     self.then.push(Line::Group(group));
                 }
                 Err(why) => self.report.lose(group.name, why.to_string()),
+            }
+        }
+        let external = properties.keys().map(|(name, _)| name);
+        let external: BTreeSet<_> = external
+            .filter(|name| has_external && !names.contains(*name))
+            .collect();
+        for name in external {
+            let sharing = sharing_of(name, &properties, exists);
+            if sharing.shared {
+                self.report.count("shared external groups", 1);
+                self.then.push(Line::GroupSharing(sharing));
             }
         }
         for name in people.into_keys() {

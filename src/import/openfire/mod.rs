@@ -16,6 +16,7 @@ mod settings;
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests;
+mod unsupported;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::File;
@@ -105,6 +106,8 @@ pub struct Openfire {
     names: HashSet<Localpart>,
     /// Whether accounts are not in the database, such as in LDAP. The cluster may have them already.
     has_others: bool,
+    /// Whether the vCards of users came from LDAP, and not from `ofVCard`.
+    has_directory_vcards: bool,
     /// Things in the order in which they are needed: before the accounts, and after them.
     first: Vec<Line>,
     people: Vec<Person>,
@@ -308,6 +311,7 @@ impl Openfire {
         self.report.domain = domain.to_string();
         self.domain = Some(domain.clone());
         self.has_others = !self.providers("user").is_empty();
+        self.has_directory_vcards = self.uses_directory("vcard");
         self.heed(Part::Users);
         self.settle_accounts();
         self.settle_documents();

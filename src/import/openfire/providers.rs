@@ -4,6 +4,7 @@
 use super::Openfire;
 use crate::base::jid::Domain;
 use crate::import::Part;
+use crate::import::row::Row;
 use crate::state::properties::ADMIN_GROUP;
 
 /// How classes begin that only ask others, and how their properties begin.
@@ -11,6 +12,17 @@ const ASKING: [&str; 2] = ["Hybrid", "Mapped"];
 const ASKED: [&str; 3] = ["hybrid", "authorizationbased", "propertybased"];
 /// How the classes begin that ask a directory. Hearth does that, too.
 const DIRECTORY: &str = "Ldap";
+/// The prefix of the providers that read Openfire's own tables.
+const DATABASE: &str = "Default";
+/// The provider that takes administrators from a group, and its default group.
+const GROUP_ADMINS: (&str, &str) = ("GroupBasedAdminProvider", "openfire-administrators");
+/// Other kinds of provider, and the part of the import that each belongs to.
+const OTHER_KINDS: [(&str, Part); 4] = [
+    ("lockout", Part::Users),
+    ("userproperty", Part::Users),
+    ("vcard", Part::Users),
+    ("roster", Part::Contacts),
+];
 
 fn class(value: &str) -> String {
     let name = value.trim().rsplit('.').next();
@@ -18,14 +30,17 @@ fn class(value: &str) -> String {
 }
 
 impl Openfire {
-    /// The classes that find things of this kind, without that for the database.
-    pub(super) fn providers(&self, kind: &str) -> Vec<String> {
+    /// The providers that Openfire consulted for this kind of data.
+    fn configured_providers(&self, kind: &str) -> Vec<String> {
         let own = self.property(&format!("provider.{kind}.className"));
-        let own = own.map(class).unwrap_or_default();
+        let own = own.map(class).filter(|own| !own.is_empty());
+        let own = own.unwrap_or_else(|| DATABASE.to_owned());
         let is_asked = |name: &str| {
             let name = name.to_lowercase();
             let mut starts = ASKED.iter().map(|start| format!("{start}{kind}"));
-            starts.any(|start| name.starts_with(&start)) && name.ends_with("provider.classname")
+            starts.any(|start| name.starts_with(&start))
+                && name.ends_with("provider.classname")
+                && name.contains("userproperty") == (kind == "userproperty")
         };
         let mut classes = match ASKING.iter().any(|start| own.starts_with(start)) {
             true => {
@@ -35,10 +50,53 @@ impl Openfire {
             }
             false => vec![own],
         };
-        classes.retain(|class| !class.is_empty() && !class.starts_with("Default"));
+        classes.retain(|class| !class.is_empty());
         classes.sort();
         classes.dedup();
         classes
+    }
+
+    /// The configured providers other than the database.
+    pub(super) fn providers(&self, kind: &str) -> Vec<String> {
+        let mut classes = self.configured_providers(kind);
+        classes.retain(|class| !class.starts_with(DATABASE));
+        classes
+    }
+
+    fn uses(&self, kind: &str, prefix: &str) -> bool {
+        let classes = self.configured_providers(kind);
+        classes.iter().any(|class| class.starts_with(prefix))
+    }
+
+    /// Whether Openfire read this kind of data from its own tables.
+    pub(super) fn uses_database(&self, kind: &str) -> bool {
+        self.uses(kind, DATABASE)
+    }
+
+    /// Whether Openfire read this kind of data from LDAP.
+    pub(super) fn uses_directory(&self, kind: &str) -> bool {
+        self.uses(kind, DIRECTORY)
+    }
+
+    /// The group whose members were Openfire's administrators.
+    pub(super) fn admin_group(&self) -> Option<&str> {
+        let (provider, default) = GROUP_ADMINS;
+        let name = self.property(ADMIN_GROUP).unwrap_or(default);
+        self.uses("admin", provider).then_some(name)
+    }
+
+    /// Takes the rows of a table, or reports them if the provider of this kind never read them.
+    pub(super) fn take_if_used(&mut self, table: &str, kind: &str) -> Vec<Row> {
+        let rows = self.take(table);
+        if rows.is_empty() || self.uses_database(kind) {
+            return rows;
+        }
+        let why = format!(
+            "ignored, because Openfire's provider.{kind}.className did not read this table"
+        );
+        self.report
+            .lose(format!("{table} ({} rows)", rows.len()), why);
+        Vec::new()
     }
 
     /// Those that Hearth cannot ask, as people read them.
@@ -50,10 +108,7 @@ impl Openfire {
 
     /// Whether accounts or their passwords are in a directory.
     pub(super) fn is_in_directory(&self) -> bool {
-        let mut classes = ["user", "auth"]
-            .iter()
-            .flat_map(|kind| self.providers(kind));
-        classes.any(|class| class.starts_with(DIRECTORY))
+        self.uses_directory("user") || self.uses_directory("auth")
     }
 
     /// Names what is neither in the dump nor in a directory.
@@ -79,6 +134,23 @@ impl Openfire {
             );
             self.report.decide("passwords", why);
         }
+        if self.uses_directory("auth") && !self.uses_directory("user") {
+            let why = "Openfire used LDAP only to check the passwords of its own accounts, but Hearth gives every LDAP user an account: restrict them with ldap.searchFilter";
+            self.report.decide("provider.auth.className", why);
+        } else if self.uses_directory("user") && !self.uses_directory("auth") {
+            let why = "Openfire did not check passwords against LDAP, but Hearth does: LDAP users need their directory password";
+            self.report.decide("provider.auth.className", why);
+        }
+        for (kind, part) in OTHER_KINDS {
+            self.heed(part);
+            if let Some(classes) = self.strangers(kind) {
+                let why = format!(
+                    "Hearth cannot use {classes}: data that it kept outside this database is not imported"
+                );
+                self.report
+                    .decide(format!("provider.{kind}.className"), why);
+            }
+        }
         self.heed(Part::Groups);
         if let Some(classes) = self.strangers("group") {
             let why = format!("also elsewhere ({classes}): create those in Hearth");
@@ -86,9 +158,9 @@ impl Openfire {
         }
         self.heed(Part::Settings);
         let admins = self.strangers("admin");
-        if let Some(classes) = admins.filter(|_| self.property(ADMIN_GROUP).is_none()) {
+        if let Some(classes) = admins.filter(|_| self.admin_group().is_none()) {
             let why = format!("elsewhere ({classes}): appoint them in Hearth");
-            self.report.lose("administrators", why);
+            self.report.decide("administrators", why);
         }
         self.report.heed(true);
     }

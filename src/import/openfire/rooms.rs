@@ -109,11 +109,12 @@ impl Openfire {
         people: &mut Vec<Affiliated>,
     ) {
         let mut known = HashSet::new();
+        let has_external = self.has_external_groups();
         people.retain(|one| {
             let why = match Jid::parse(&one.jid) {
                 Err(_) => "no address, so the affiliation is left out",
                 Ok(jid) => match groupjid::decode(&jid) {
-                    Some(group) if !groups.contains(&group) => {
+                    Some(group) if !has_external && !groups.contains(&group) => {
                         "a group that is not in this dump, so the affiliation is left out"
                     }
                     _ => return known.insert(jid.into_bare()),

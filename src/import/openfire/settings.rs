@@ -2,6 +2,7 @@
 
 use super::Openfire;
 use crate::actions::import::line::{Directory, Line, Property};
+use crate::actions::properties::{LDAP_GROUP_NAME, LDAP_VCARD};
 use crate::base::jid::{BareJid, Domain};
 use crate::base::userref::user_reference;
 use crate::import::Part;
@@ -82,11 +83,12 @@ impl Openfire {
         self.warn(domain);
         self.heed(Part::Settings);
         self.find_admins(domain);
+        self.report_unsupported();
         let opener = Opener::of_properties(self.options.security.as_ref());
         let (mut has_secret, mut count) = (false, 0);
         let mut directory = Directory::default();
         let is_in_directory = self.is_in_directory();
-        let admin_group = self.property(ADMIN_GROUP).map(str::to_owned);
+        let admin_group = self.admin_group().map(str::to_owned);
         // They stay, since the rest of the import asks for some of them.
         for mut row in self.rows("ofproperty").to_vec() {
             let key = row.take("name").unwrap_or_default();
@@ -95,7 +97,7 @@ impl Openfire {
             if (is_access && !self.options.api_access) || (is_own(&key) && !is_access) {
                 continue;
             }
-            if key.starts_with(DIRECTORY) && !is_in_directory {
+            if key.starts_with(DIRECTORY) && !self.used_directory_setting(&key) {
                 continue;
             }
             let Some(value) = value(row, &opener) else {
@@ -107,6 +109,7 @@ impl Openfire {
                 self.report.lose(key, "is a property that is too long");
                 continue;
             }
+            self.report_invalid(&key, &value);
             count += 1;
             let replaces = is_access;
             let property = Property {
@@ -131,8 +134,27 @@ impl Openfire {
         }
     }
 
+    /// Whether Openfire acted on this `ldap.*` property. Its setup stores them all.
+    pub(super) fn used_directory_setting(&self, key: &str) -> bool {
+        let is_used = match key {
+            _ if key == LDAP_VCARD.key => self.uses_directory("vcard"),
+            _ if key == LDAP_GROUP_NAME.key => self.uses_directory("group"),
+            _ => true,
+        };
+        is_used && self.is_in_directory()
+    }
+
     /// The people of a directory have to be here before what belongs to them.
-    fn settle_directory(&mut self, directory: Directory, admin_group: Option<String>) {
+    fn settle_directory(&mut self, mut directory: Directory, admin_group: Option<String>) {
+        self.report_directory_tls();
+        if !self.uses_directory("group") {
+            // An empty value turns off the synchronization of groups.
+            directory.settings.push(Property {
+                key: LDAP_GROUP_NAME.key.to_owned(),
+                value: String::new(),
+                replaces: false,
+            });
+        }
         let mut set = directory.settings.iter();
         if !set.any(|property| property.key == "ldap.adminPassword") {
             let why = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import";
@@ -153,9 +175,10 @@ impl Openfire {
 
     fn find_admins(&mut self, domain: &Domain) {
         let lists = [ADMINS, OLD_ADMINS].map(|name| self.property(name).unwrap_or_default());
-        let listed = lists.iter().flat_map(|list| list.split(','));
+        let lists = lists.iter().filter(|_| self.uses_database("admin"));
+        let listed = lists.flat_map(|list| list.split(','));
         let mut admins: Vec<String> = listed.map(str::trim).map(str::to_owned).collect();
-        if let Some(name) = self.property(ADMIN_GROUP) {
+        if let Some(name) = self.admin_group() {
             let group = self.then.iter().find_map(|line| match line {
                 Line::Group(group) if group.name == name => Some(group),
                 _ => None,

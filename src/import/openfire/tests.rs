@@ -124,7 +124,11 @@ fn accounts_in_ldap_come_with_the_settings_of_their_directory() {
         .iter()
         .map(|one| (&*one.key, &*one.value))
         .collect();
-    assert_eq!(settings, [("ldap.host", "dc1.corp.example")]);
+    let expected = [
+        ("ldap.host", "dc1.corp.example"),
+        ("ldap.groupNameField", ""),
+    ];
+    assert_eq!(settings, expected);
     assert!(report.contains("ldap.adminPassword"), "{report}");
 }
 

@@ -72,6 +72,15 @@ impl Messages {
         own.map_or(0, |(_, count)| count)
     }
 
+    /// How many messages a new run of this import skips. If earlier runs stored nothing, because
+    /// the accounts were missing, it starts over.
+    pub fn resume_position(&self, source: &ImportId, format: u8) -> u64 {
+        match format >= 3 && self.last == 0 {
+            true => 0,
+            false => self.restored(source),
+        }
+    }
+
     /// Whether messages of this server can come into the archive.
     pub fn can_restore(&self, source: &ImportId) -> bool {
         self.last == 0 || self.restored.is_some_and(|(known, _)| known == *source)
@@ -97,7 +106,10 @@ impl Messages {
         if messages.len() > TOGETHER_MAX {
             return Err(Refusal::TooMany("messages in one command".into()));
         }
-        let known = self.restored(&source);
+        let known = match before {
+            0 => self.resume_position(&source, cx.format),
+            _ => self.restored(&source),
+        };
         let again = known
             .checked_sub(before)
             .ok_or(Refusal::MessagesMissing)?

@@ -1,0 +1,165 @@
+//! Imports the LDAP settings, and what the other server stored about LDAP users and groups.
+
+use crate::base::clock::Timestamp;
+use crate::state::Command;
+use crate::state::groups::{Command as Groups, Definition, Sharing};
+use crate::state::lockouts::Command as Lockouts;
+use crate::state::users::{Changes, Command as Users};
+
+use super::line::{Account, AccountExtras, Directory, GroupSharing, Property};
+use super::{Fate, Fates, Plan, Run, ServiceError, check};
+use crate::actions::properties::LDAP_HOST;
+use crate::actions::{Invalid, groups};
+
+/// Everything else in the dump belongs to the directory's users, and the archive accepts old
+/// messages only once. So the import must not continue without them.
+fn stopped(why: &str) -> ServiceError {
+    let text = format!(
+        "the import stopped before any data was written: {why}. Correct the ldap.* properties with hearth property set, test them with hearth directory check, and import again"
+    );
+    Invalid::Import(text).into()
+}
+
+impl Run<'_> {
+    /// Stores the settings and synchronizes. Settings that the cluster already has are kept.
+    pub(super) async fn directory(
+        &mut self,
+        all: impl Iterator<Item = Directory>,
+    ) -> Result<Fates, ServiceError> {
+        let mut fates = Vec::new();
+        let mut valid = Vec::new();
+        // Without one of them, such as the user filter, the wrong people could log in.
+        for setting in all.flat_map(|directory| directory.settings) {
+            match self.service.checked(&setting.key, setting.value.clone()) {
+                Ok(_) => valid.push(setting),
+                Err(_) if self.state.properties.value(&setting.key).is_some() => {
+                    fates.push((setting.key, Fate::Different));
+                }
+                Err(why) => return Err(stopped(&why.to_string())),
+            }
+        }
+        // The host starts the background synchronization, so it is stored last.
+        let is_host = |setting: &Property| setting.key == LDAP_HOST.key;
+        let (host, others): (Vec<_>, Vec<_>) = valid.into_iter().partition(is_host);
+        for settings in [others, host] {
+            for (key, fate) in self.properties(settings.into_iter()).await? {
+                if let Fate::Refused(why) = &fate {
+                    return Err(stopped(&format!("{key}: {why}")));
+                }
+                fates.push((key, fate));
+            }
+        }
+        if self.caller.is_trying() {
+            return Ok(fates);
+        }
+        match self.service.renew_directory(Some(self.caller), false).await {
+            Ok(summary) if summary.people == 0 => Err(stopped("the directory returned no users")),
+            Ok(summary) if !summary.held.is_empty() => Err(stopped(&summary.held.join("; "))),
+            Ok(_) => Ok(fates),
+            Err(ServiceError::NotNow(why)) => Err(stopped(&why)),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(super) async fn account_extras(
+        &mut self,
+        all: impl Iterator<Item = AccountExtras>,
+    ) -> Result<Fates, ServiceError> {
+        let plan = |extras: AccountExtras| {
+            let name = extras.username.clone();
+            self.plan_extras(extras)
+                .unwrap_or_else(|why| (name, Fate::Refused(why.to_string()), Vec::new()))
+        };
+        self.carry_out(all.map(plan).collect()).await
+    }
+
+    /// A lock is only ever added. Properties that differ are kept unless the import replaces them.
+    fn plan_extras(&self, extras: AccountExtras) -> Result<Plan, Invalid> {
+        let account = Account {
+            username: extras.username,
+            credentials: Vec::new(),
+            name: None,
+            email: None,
+            created: None,
+            modified: None,
+            properties: extras.properties,
+            locked: extras.locked,
+        };
+        let (username, new) = check::account(account, Timestamp(0))?;
+        let name = username.to_string();
+        let Some(old) = self.state.users.get(&username) else {
+            return Ok((name, self.missing("account"), Vec::new()));
+        };
+        let mut fate = match new.properties.is_empty() || old.properties == new.properties {
+            true => Fate::Same,
+            false => self.fate((!old.properties.is_empty()).then_some(false)),
+        };
+        let mut commands = Vec::new();
+        if matches!(fate, Fate::New | Fate::Replaced) {
+            let changes = Changes {
+                properties: Some(new.properties.to_vec()),
+                ..Changes::default()
+            };
+            let username = username.clone();
+            commands.push(Command::Users(Users::Update { username, changes }));
+        }
+        if extras.locked && !self.state.lockouts.contains(&username) {
+            commands.insert(0, Command::Lockouts(Lockouts::Lock(username)));
+            if fate == Fate::Same {
+                fate = Fate::New;
+            }
+        }
+        Ok((name, fate, commands))
+    }
+
+    pub(super) async fn group_sharing(
+        &mut self,
+        all: impl Iterator<Item = GroupSharing>,
+    ) -> Result<Fates, ServiceError> {
+        self.carry_out(all.map(|group| self.plan_sharing(group)).collect())
+            .await
+    }
+
+    fn plan_sharing(&self, group: GroupSharing) -> Plan {
+        let GroupSharing {
+            name,
+            shared,
+            mut sharing,
+        } = group;
+        if let Err(why) = groups::check_sharing(&name, &mut sharing) {
+            return (name, Fate::Refused(why.to_string()), Vec::new());
+        }
+        let Some(old) = self.state.groups.get(&name) else {
+            return (name, self.missing("group"), Vec::new());
+        };
+        sharing
+            .with_groups
+            .retain(|other| self.state.groups.contains(other));
+        let is_same = old.shared == shared && old.sharing == sharing;
+        let is_configured = old.shared || old.sharing != Sharing::default();
+        let fate = self.fate((is_same || is_configured).then_some(is_same));
+        if !matches!(fate, Fate::New | Fate::Replaced) {
+            return (name, fate, Vec::new());
+        }
+        let definition = Definition {
+            description: old.description.clone(),
+            shared,
+            admins: None,
+            members: None,
+            sharing: Some(sharing),
+        };
+        let update = Groups::Update {
+            name: name.clone(),
+            definition,
+        };
+        (name, fate, vec![Command::Groups(update)])
+    }
+
+    /// The outcome for an account or group that does not exist. A dry run has not synchronized.
+    fn missing(&self, what: &str) -> Fate {
+        match self.caller.is_trying() {
+            true => Fate::New,
+            false => Fate::Refused(format!("there is no such {what} here or in the directory")),
+        }
+    }
+}
