@@ -9,13 +9,14 @@ use actix_web::HttpRequest;
 use actix_web::web::Payload;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use encoding_rs::Encoding;
 use maud::{Markup, html};
 use tokio::runtime::Handle;
 
 use crate::actions::staff::{Absent, Person, Rules, Taken};
 use crate::actions::{Caller, ServiceError};
 use crate::base::jid::Localpart;
-use crate::import::staff::{MadeUp, Staff};
+use crate::import::staff::{MadeUp, Staff, encoding_for_label};
 
 use super::fault::{Fault, Result};
 use super::pages::{Done, Shown};
@@ -29,6 +30,26 @@ const PAGE: &str = "user-list";
 const TITLE: &str = "Import a list of users";
 /// How many lists this node keeps, one for each person who has sent one.
 const LISTS_MAX: usize = 8;
+
+/// The choices of encoding: a label, and where spreadsheets use it.
+const ENCODINGS: &[(&str, &str)] = &[
+    ("utf-8", "Unicode"),
+    ("windows-1252", "Western European"),
+    ("windows-1250", "Central European"),
+    ("windows-1251", "Cyrillic"),
+    ("windows-1253", "Greek"),
+    ("windows-1254", "Turkish"),
+    ("windows-1255", "Hebrew"),
+    ("windows-1256", "Arabic"),
+    ("windows-1257", "Baltic"),
+    ("windows-1258", "Vietnamese"),
+    ("windows-874", "Thai"),
+    ("shift_jis", "Japanese"),
+    ("gbk", "Simplified Chinese"),
+    ("big5", "Traditional Chinese"),
+    ("euc-kr", "Korean"),
+    ("macintosh", "Mac Roman"),
+];
 
 /// The lists that wait here, or are being taken in.
 pub struct Lists {
@@ -53,6 +74,9 @@ struct List {
     people: Vec<Person>,
     rules: Rules,
     ignored: Vec<String>,
+    /// How the file was read, with sample rows.
+    description: Vec<String>,
+    warnings: Vec<String>,
     preview: Taken,
     /// The passwords that were made up for new users, as a file.
     passwords: String,
@@ -110,8 +134,15 @@ fn choose(call: &Call) -> Markup {
                 }
             }
             label for="most" { "How many may leave" }
-            input id="most" name="most" value=(call.filled("most", "")) inputmode="numeric" placeholder="a tenth of all" aria-describedby="most-hint";
+            input id="most" name="most" value=(call.filled("most", "")) inputmode="numeric" placeholder="a tenth of all, at least 5" aria-describedby="most-hint";
             p.hint id="most-hint" { "If more are missing, the list is not complete, and nothing is changed." }
+            label for="encoding" { "Encoding" }
+            select id="encoding" name="encoding" {
+                option value="" { "Detect automatically" }
+                @for (label, script) in ENCODINGS {
+                    option value=(label) selected[call.form.get("encoding") == *label] { (script) " (" (label) ")" }
+                }
+            }
             label for="list" { "List" }
             input id="list" name="list" type="file" accept=".csv,.txt,text/csv" required;
             (call.button("main", "Read it"))
@@ -123,8 +154,10 @@ fn preview(call: &Call, list: &List) -> Markup {
     let href = format!("data:text/csv;base64,{}", STANDARD.encode(&list.passwords));
     html! {
         h1 { (list.name) }
+        @for warning in &list.warnings { p.warn { "Warning: " (warning) "." } }
+        ul { @for line in &list.description { li { (line) } } }
         (outcome(&list.preview))
-        @if !list.ignored.is_empty() { p { "These columns do not count: " (list.ignored.join(", ")) "." } }
+        @if !list.ignored.is_empty() { p { "Ignored columns: " (list.ignored.join(", ")) "." } }
         @if !list.passwords.is_empty() {
             p { "New users without a password in the list get one. Nobody can see these passwords later: "
                 a href=(href) download="passwords.csv" { "Save the new passwords" } }
@@ -214,9 +247,15 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
             }
         },
     };
+    let label = Some(call.form.get("encoding")).filter(|label| !label.is_empty());
+    let encoding = label
+        .map(encoding_for_label)
+        .transpose()
+        .map_err(Fault::wrong)?;
     let most = call.service().config().limits.bulk_body_bytes;
-    let staff = tokio::task::spawn_blocking(move || parsed(file, most)).await;
+    let staff = tokio::task::spawn_blocking(move || parsed(file, most, encoding)).await;
     let staff = staff.map_err(|error| Fault::wrong(error.to_string()))??;
+    let description = staff.description();
     let mut people = staff.people;
     let made = MadeUp::fill(&mut people).map_err(|error| Fault::wrong(error.to_string()))?;
     let caller = Caller {
@@ -234,12 +273,18 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         people,
         rules,
         ignored: staff.ignored,
+        description,
+        warnings: staff.warnings,
         preview,
         passwords,
     })
 }
 
-fn parsed(mut file: std::fs::File, most: usize) -> Result<Staff> {
+fn parsed(
+    mut file: std::fs::File,
+    most: usize,
+    encoding: Option<&'static Encoding>,
+) -> Result<Staff> {
     let mut bytes = Vec::new();
     let most = u64::try_from(most).unwrap_or(u64::MAX);
     let read = file.seek(SeekFrom::Start(0));
@@ -249,5 +294,5 @@ fn parsed(mut file: std::fs::File, most: usize) -> Result<Staff> {
         return Err(Fault::wrong(format!("A list has at most {most} bytes.")));
     }
     let bad = |error| Fault::wrong(format!("Nothing was changed: {error}."));
-    Staff::read(&bytes, None).map_err(bad)
+    Staff::read(&bytes, encoding).map_err(bad)
 }

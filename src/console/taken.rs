@@ -46,6 +46,13 @@ pub fn outcome(taken: &Taken) -> Markup {
             div { dt { "Are as the list says" } dd { (number(taken.same as u64)) } }
             @if taken.absent > 0 { div { dt { "Are not in the list, and stay" } dd { (number(taken.absent as u64)) } } }
         }
+        @for (label, names) in taken.notices() {
+            p {
+                b { (number(names.len() as u64)) " " (label) ": " }
+                (names.get(..SHOWN_MAX).unwrap_or(names).join(", "))
+                @if names.len() > SHOWN_MAX { ", …" }
+            }
+        }
         @if !lines.is_empty() {
             div.scroll { table {
                 thead { tr { th { "User" } th { "What happens" } th { "Details" } } }

@@ -1,18 +1,18 @@
 //! A list of people in CSV: `POST /hearth/v1/users`.
 
 use actix_web::http::StatusCode;
-use encoding_rs::Encoding;
 use serde_json::Value;
 
 use super::request::error::{ApiError, Result};
 use super::request::path::Query;
 use super::request::{Answer, Call};
 use crate::actions::staff::{Absent, Rules};
-use crate::import::staff::Staff;
+use crate::import::staff::{Staff, encoding_for_label};
 
 /// `POST /hearth/v1/users`
 pub async fn take(call: Call) -> Result<Answer> {
     let (staff, rules) = (read(&call)?, rules(&call.query)?);
+    let sample = staff.sample();
     let got_on = || call.deadline.put_off();
     let taken = call
         .service
@@ -22,6 +22,8 @@ pub async fn take(call: Call) -> Result<Answer> {
     done["ignored"] = staff.ignored.into();
     done["encoding"] = staff.encoding.into();
     done["separator"] = staff.separator.to_string().into();
+    done["warnings"] = staff.warnings.into();
+    done["sample"] = serde_json::to_value(sample).unwrap_or(Value::Null);
     Ok(Answer::json(StatusCode::OK, &done))
 }
 
@@ -32,8 +34,7 @@ pub async fn take(call: Call) -> Result<Answer> {
 pub fn read(call: &Call) -> Result<Staff> {
     let encoding = call.query.get("encoding").filter(|label| !label.is_empty());
     let known = |label: &str| {
-        let unknown = || ApiError::illegal("There is no such encoding", label);
-        Encoding::for_label(label.as_bytes()).ok_or_else(unknown)
+        encoding_for_label(label).map_err(|message| ApiError::illegal(message, label))
     };
     let staff = Staff::read(&call.body, encoding.map(known).transpose()?);
     staff.map_err(|error| {

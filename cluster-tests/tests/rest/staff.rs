@@ -23,7 +23,7 @@ fn a_list_says_who_comes_who_changes_and_who_leaves() {
     users(&node, &["ann", "bob", "cyd"]);
     node.client().post("/users/ann/groups/Day").is(201);
     // As Excel saves it on German Windows.
-    let list = b"Benutzername;Voller Name;Anzeigename;Passwort;Abteilung\r\nANN;;Ann Wei\xdf;;Night\r\nbob;;;;\r\n;;;;\r\ndan;;Dan;pass-1;Day, Night\r\neve;;Eve;;\r\n";
+    let list = b"Benutzername;Voller Name;Anzeigename;Passwort;Gruppen\r\nANN;;Ann Wei\xdf;;Night\r\nbob;;;;\r\n;;;;\r\ndan;;Dan;pass-1;Day, Night\r\neve;;Eve;;\r\n";
     let tried = take(&node, "absent=lock&dryRun=true", list);
     assert_eq!(node.client().get("/users/dan").status, 404);
     let done = take(&node, "absent=lock", list);

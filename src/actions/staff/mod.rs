@@ -3,6 +3,7 @@
 //! What is already as the list says stays as it is. So the same list can be taken in again, also after
 //! an interruption.
 
+mod matching;
 mod plan;
 mod words;
 
@@ -50,11 +51,15 @@ pub struct Person {
     /// Its number in the file.
     pub line: u64,
     pub username: String,
+    /// The email address or principal name that `username` was derived from, if the row has no username.
+    pub derived_from: Option<String>,
     pub name: Option<String>,
     pub email: Option<String>,
     /// It counts only for a new account.
     pub password: Option<Secret>,
     pub groups: Option<Vec<String>>,
+    /// A status column marks the user as deactivated.
+    pub is_inactive: bool,
 }
 
 /// What becomes of users who are not in the list.
@@ -69,7 +74,7 @@ pub enum Absent {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rules {
     pub absent: Absent,
-    /// How many may leave; `None` for a tenth of all users.
+    /// How many users may be locked or deleted; `None` for a tenth of all users, but at least five.
     pub most: Option<usize>,
 }
 
@@ -85,6 +90,14 @@ pub struct Taken {
     /// How many users are not in the list, and stay.
     pub absent: usize,
     pub refused: Vec<Refused>,
+    /// Users who are listed as active, but whose accounts remain locked.
+    #[serde(default)]
+    pub locked: Vec<String>,
+    /// Inactive users without an account. None is created for them.
+    #[serde(default)]
+    pub skipped: Vec<String>,
+    #[serde(default, rename = "newGroups")]
+    pub new_groups: Vec<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,6 +112,16 @@ pub struct Refused {
     pub line: u64,
     pub username: String,
     pub why: String,
+}
+
+impl Refused {
+    fn row(person: &Person, why: impl Into<String>) -> Self {
+        Self {
+            line: person.line,
+            username: person.username.clone(),
+            why: why.into(),
+        }
+    }
 }
 
 impl Service {
@@ -125,6 +148,9 @@ impl Service {
             same: plan.same,
             absent: plan.absent,
             refused: std::mem::take(&mut plan.refused),
+            locked: std::mem::take(&mut plan.locked),
+            skipped: std::mem::take(&mut plan.skipped),
+            new_groups: std::mem::take(&mut plan.new_groups),
             ..Taken::default()
         };
         self.create_staff(caller, plan.new, &mut taken, &got_on)
@@ -278,6 +304,9 @@ impl Service {
 
     async fn change_one(&self, caller: &Caller, change: Change) -> Result<(), ServiceError> {
         let name = change.name;
+        if change.locks {
+            self.lock_user(caller, name.clone()).await?;
+        }
         if change.account.name.is_some() || change.account.email.is_some() {
             self.update_user(caller, name.clone(), change.account)
                 .await?;

@@ -1,20 +1,20 @@
 //! Compares a list of people with the accounts that there are.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashSet};
 
 use crate::actions::credentials::is_admin;
 use crate::actions::users::{Account, check};
 use crate::actions::{Invalid, Service, ServiceError};
 use crate::base::jid::Localpart;
-use crate::base::userref::{PathUser, path_user};
 use crate::state::State;
 use crate::state::groups::Role;
 use crate::state::users::User;
 
+use super::matching::Matched;
 use super::{Absent, Person, Refused, Rules};
 
-/// So few may always leave.
-const FEW: usize = 5;
+/// The default limit on locked or deleted users is a tenth of all users, but at least this.
+const MIN_REMOVAL_LIMIT: usize = 5;
 
 /// An account to be made.
 #[derive(Clone, Debug)]
@@ -34,12 +34,18 @@ pub struct Change {
     pub account: Account,
     pub joins: Vec<String>,
     pub leaves: Vec<String>,
+    /// The list marks the user as inactive.
+    pub locks: bool,
 }
 
 impl Change {
     fn is_empty(&self) -> bool {
         let Account { name, email, .. } = &self.account;
-        name.is_none() && email.is_none() && self.joins.is_empty() && self.leaves.is_empty()
+        name.is_none()
+            && email.is_none()
+            && self.joins.is_empty()
+            && self.leaves.is_empty()
+            && !self.locks
     }
 
     pub fn words(&self) -> Vec<String> {
@@ -48,7 +54,8 @@ impl Change {
         let texts = texts.filter_map(|(what, text)| Some(format!("{what} = {}", text.as_ref()?)));
         let joins = self.joins.iter().map(|group| format!("joins {group}"));
         let leaves = self.leaves.iter().map(|group| format!("leaves {group}"));
-        texts.chain(joins).chain(leaves).collect()
+        let locks = self.locks.then(|| "is locked".to_owned());
+        texts.chain(joins).chain(leaves).chain(locks).collect()
     }
 }
 
@@ -60,6 +67,9 @@ pub struct Plan {
     pub same: usize,
     pub absent: usize,
     pub refused: Vec<Refused>,
+    pub locked: Vec<String>,
+    pub skipped: Vec<String>,
+    pub new_groups: Vec<String>,
 }
 
 impl Plan {
@@ -71,44 +81,42 @@ impl Plan {
         people: Vec<Person>,
         rules: Rules,
     ) -> Result<Self, ServiceError> {
-        let mut plan = Self::default();
-        let named = people.iter().filter_map(|person| person.groups.as_ref());
-        // Who is in these groups is the business of the list. Others are left alone.
+        let matched = Matched::new(state, service, people, rules.absent)?;
+        let mut plan = Self {
+            refused: matched.refused,
+            ..Self::default()
+        };
+        // The list only manages the membership of groups that it names.
+        let named = matched
+            .users
+            .iter()
+            .filter_map(|(_, person)| person.groups.as_ref());
         let named: BTreeSet<String> = named.flatten().cloned().collect();
-        let mut lines: HashMap<Localpart, u64> = HashMap::with_capacity(people.len());
         let least = service.least_password();
-        for person in people {
-            let name = match username(&person.username, service) {
-                Ok(name) => name,
-                Err(why) if rules.absent != Absent::Stay => {
-                    let (line, what) = (person.line, "so nobody knows who is missing");
-                    return Err(Invalid::staff(format!("line {line}: {why}, {what}")).into());
-                }
-                Err(why) => {
-                    plan.refuse(&person, why);
-                    continue;
-                }
-            };
-            if let Some(other) = lines.get(&name) {
-                plan.refuse(&person, format!("{name} is in line {other}, too"));
-                continue;
+        for (name, mut person) in matched.users {
+            if let Some(groups) = &mut person.groups {
+                let mut seen = HashSet::new();
+                groups.retain(|group| seen.insert(group.clone()));
             }
-            lines.insert(name.clone(), person.line);
             match state.users.get(&name) {
                 Some(user) => plan.compare(state, service, person, (name, user), &named),
+                None if person.is_inactive => plan.skipped.push(name.to_string()),
                 None => plan.welcome(person, name, least),
             }
         }
-        plan.dismiss(state, service, &lines, rules)?;
+        plan.dismiss(state, service, &matched.mentioned, rules)?;
+        plan.refused.sort_by_key(|refused| refused.line);
+        let joined = plan.new.iter().flat_map(|one| &one.groups);
+        let joined = joined.chain(plan.changes.iter().flat_map(|change| &change.joins));
+        let new_groups: BTreeSet<&String> = joined
+            .filter(|group| !state.groups.contains(group))
+            .collect();
+        plan.new_groups = new_groups.into_iter().cloned().collect();
         Ok(plan)
     }
 
     fn refuse(&mut self, person: &Person, why: impl Into<String>) {
-        self.refused.push(Refused {
-            line: person.line,
-            username: person.username.clone(),
-            why: why.into(),
-        });
+        self.refused.push(Refused::row(person, why));
     }
 
     fn welcome(&mut self, mut person: Person, name: Localpart, least: usize) {
@@ -116,7 +124,8 @@ impl Plan {
             username: Some(name.to_string()),
             password: person.password.take(),
             name: person.name.clone(),
-            email: person.email.clone(),
+            // The next import recognizes the account by this address.
+            email: person.email.clone().or_else(|| person.derived_from.clone()),
             properties: None,
         };
         match check(&account, least) {
@@ -138,6 +147,16 @@ impl Plan {
         (name, user): (Localpart, &User),
         named: &BTreeSet<String>,
     ) {
+        let is_locked = state.lockouts.contains(&name);
+        let locks = person.is_inactive && !is_locked;
+        if locks && !is_ordinary(state, service, &name, user) {
+            return self.refuse(&person, "the user is marked as inactive, but an import never locks an administrator or assistant");
+        }
+        // The lock may have another reason than an earlier import, so it is reported and not lifted.
+        let stays_locked = is_locked && !person.is_inactive;
+        if stays_locked {
+            self.locked.push(name.to_string());
+        }
         let is_new = |new: &String, old: &Option<Box<str>>| Some(&**new) != old.as_deref();
         let jid = service.jid(&name);
         let (mut joins, mut leaves) = (Vec::new(), Vec::new());
@@ -166,10 +185,11 @@ impl Plan {
             },
             joins,
             leaves,
+            locks,
             name,
         };
         match change.is_empty() {
-            true => self.same += 1,
+            true => self.same += usize::from(!stays_locked),
             false => self.changes.push(change),
         }
     }
@@ -179,31 +199,26 @@ impl Plan {
         &mut self,
         state: &State,
         service: &Service,
-        listed: &HashMap<Localpart, u64>,
+        listed: &HashSet<Localpart>,
         Rules { absent, most }: Rules,
     ) -> Result<(), Invalid> {
-        let is_ordinary = |name: &Localpart, user: &User| {
-            user.rights.is_none() && !is_admin(state, &service.jid(name))
-        };
         let missing = state
             .users
             .after(None)
-            .filter(|(name, _)| !listed.contains_key(*name));
-        let missing = missing.filter(|(name, user)| is_ordinary(name, user));
+            .filter(|(name, _)| !listed.contains(*name));
+        let missing = missing.filter(|(name, user)| is_ordinary(state, service, name, user));
         let mut missing: Vec<Localpart> = missing.map(|(name, _)| name.clone()).collect();
         match absent {
-            Absent::Stay => {
-                self.absent = missing.len();
-                return Ok(());
-            }
+            Absent::Stay => self.absent = std::mem::take(&mut missing).len(),
             Absent::Lock => missing.retain(|name| !state.lockouts.contains(name)),
             Absent::Delete => {}
         }
-        let (count, all) = (missing.len(), state.users.len());
-        let most = most.unwrap_or_else(|| FEW.max(all / 10));
+        let inactive = self.changes.iter().filter(|change| change.locks).count();
+        let (count, all) = (missing.len() + inactive, state.users.len());
+        let most = most.unwrap_or_else(|| MIN_REMOVAL_LIMIT.max(all / 10));
         if count > most {
             let why = format!(
-                "{count} of {all} users are not in the list, and {most} may leave; if the list is complete, allow {count} (most={count})"
+                "{count} of {all} users would be locked or deleted, and the limit is {most}; if the list is correct, raise it with --most {count} (most={count} in the API)"
             );
             return Err(Invalid::staff(why));
         }
@@ -212,11 +227,7 @@ impl Plan {
     }
 }
 
-fn username(given: &str, service: &Service) -> Result<Localpart, &'static str> {
-    match path_user(given, service.domain()) {
-        PathUser::Local(name) => Ok(name),
-        PathUser::Remote => Err("the address belongs to another server; a user name has no @"),
-        PathUser::Invalid if given.is_empty() => Err("there is no user name"),
-        PathUser::Invalid => Err("this is no legal user name"),
-    }
+/// Whether the user is neither an administrator nor an assistant.
+fn is_ordinary(state: &State, service: &Service, name: &Localpart, user: &User) -> bool {
+    user.rights.is_none() && !is_admin(state, &service.jid(name))
 }

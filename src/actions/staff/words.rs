@@ -12,6 +12,16 @@ impl Taken {
     pub fn changes_nothing(&self) -> bool {
         self.created.is_empty() && self.changed.is_empty() && self.left.is_empty()
     }
+
+    /// The lists that are only shown when they are not empty, each with its label.
+    pub fn notices(&self) -> impl Iterator<Item = (&'static str, &[String])> {
+        let all = [
+            ("new groups", self.new_groups.as_slice()),
+            ("listed as active, but still locked", self.locked.as_slice()),
+            ("inactive, so not created", self.skipped.as_slice()),
+        ];
+        all.into_iter().filter(|(_, names)| !names.is_empty())
+    }
 }
 
 impl fmt::Display for Taken {
@@ -26,6 +36,9 @@ impl fmt::Display for Taken {
         section(f, "change", changed)?;
         section(f, "leave", self.left.iter().cloned())?;
         section(f, "are refused", refused)?;
+        for (label, names) in self.notices() {
+            section(f, label, names.iter().cloned())?;
+        }
         writeln!(f, "{:>8} are as the list says", self.same)?;
         if self.absent > 0 {
             writeln!(f, "{:>8} are not in the list, and stay", self.absent)?;

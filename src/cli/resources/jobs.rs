@@ -1,6 +1,6 @@
 //! `hearth job`: many requests that are handed in at once.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -14,6 +14,9 @@ use crate::cli::prompt;
 use crate::cli::request::{path, query, question};
 use crate::cli::shell::Shell;
 use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+use crate::import::staff::to_utf8;
+
+use super::staff;
 
 const ALL: &str = "/jobs";
 const ONE: &str = "/jobs/{job}";
@@ -84,18 +87,9 @@ fn arguments() -> Vec<Arg> {
 
 fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
-    let bytes = prompt::read(file)?;
     let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
     asked.path += &query(verb.target, matches)?;
-    let text = bytes.strip_prefix("\u{FEFF}".as_bytes()).unwrap_or(&bytes);
-    let content_type = match text.trim_ascii_start().starts_with(b"{") {
-        true => "application/x-ndjson",
-        false => "text/csv",
-    };
-    asked.body = Some(Body {
-        content_type,
-        bytes,
-    });
+    asked.body = Some(body(shell, matches, file)?);
     let mut job: Value = shell.client.ask(&asked)?.json()?;
     if !shell.client.is_trying() && !matches.get_flag(DETACH) {
         job = follow(shell, job)?;
@@ -110,6 +104,51 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
             Err("the job was stopped before all lines were executed".into())
         }
         _ => Ok(()),
+    }
+}
+
+/// Reads a job file: newline-delimited JSON, which is sent as UTF-8, or else a CSV list of users.
+fn body(shell: &Shell, matches: &ArgMatches, file: &Path) -> Result<Body, Failure> {
+    let bytes = prompt::read(file)?;
+    let decoded = to_utf8(&bytes, staff::encoding(matches)?);
+    let text = decoded
+        .clone()
+        .unwrap_or_else(|_| String::from_utf8_lossy(&bytes));
+    let invalid = |why: String| format!("{}: {why}", file.display());
+    if !is_json_lines(text.trim_start_matches('\u{feff}')).map_err(invalid)? {
+        staff::read(shell, matches, file, &bytes)?;
+        let content_type = "text/csv";
+        return Ok(Body {
+            content_type,
+            bytes,
+        });
+    }
+    let text = decoded.map_err(|error| invalid(error.to_string()))?;
+    Ok(Body {
+        content_type: "application/x-ndjson",
+        bytes: text.into_owned().into_bytes(),
+    })
+}
+
+/// # Errors
+/// The text is JSON, but not in the form of one request per line.
+fn is_json_lines(text: &str) -> Result<bool, String> {
+    let text = text.trim_start();
+    if text
+        .strip_prefix('[')
+        .is_some_and(|rest| rest.trim_start().starts_with(['{', ']']))
+    {
+        return Err(
+            "this is a JSON array, but a job has one request per line; convert it with jq -c '.[]'"
+                .into(),
+        );
+    }
+    let is_comment = |line: &str| line.starts_with('#') || line.starts_with("//");
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.find(|line| !line.is_empty() && !is_comment(line));
+    match first.is_some_and(|line| line.starts_with('{')) {
+        true if is_comment(text) => Err("a job file cannot have comments; remove them".into()),
+        is_json => Ok(is_json),
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::{Arg, ArgMatches, value_parser};
 use encoding_rs::Encoding;
 
-use crate::actions::staff::{Person, Taken};
+use crate::actions::staff::Taken;
 use crate::base::clock::Timestamp;
 use crate::cli::Failure;
 use crate::cli::arguments::query_id;
@@ -17,7 +17,7 @@ use crate::cli::prompt;
 use crate::cli::request::{path, query, question, text};
 use crate::cli::shell::Shell;
 use crate::cli::verb::{Care, Verb, post, verb};
-use crate::import::staff::{MadeUp, Staff};
+use crate::import::staff::{MadeUp, Staff, encoding_for_label};
 
 const FILE: &str = "list";
 const PASSWORDS: &str = "passwords";
@@ -49,7 +49,7 @@ fn arguments() -> Vec<Arg> {
 
 fn import(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
-    let mut people = read(file, text(matches, &query_id("encoding")))?;
+    let mut people = read(shell, matches, file, &prompt::read(file)?)?.people;
     let made = MadeUp::fill(&mut people)?;
     let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
     asked.path += &query(verb.target, matches)?;
@@ -91,21 +91,39 @@ fn show(shell: &Shell, taken: &Taken) -> Result<(), Failure> {
     }
 }
 
-fn read(file: &Path, encoding: Option<String>) -> Result<Vec<Person>, Failure> {
-    let known = |label: String| {
-        let unknown = || format!("there is no encoding {label}");
-        Encoding::for_label(label.as_bytes()).ok_or_else(unknown)
-    };
-    let encoding = encoding.map(known).transpose()?;
-    let staff = Staff::read(&prompt::read(file)?, encoding);
+/// The value of `--encoding`.
+pub fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failure> {
+    let label = text(matches, &query_id("encoding"));
+    Ok(label.as_deref().map(encoding_for_label).transpose()?)
+}
+
+/// Parses a CSV list, and reports on standard error how it was read.
+pub fn read(
+    shell: &Shell,
+    matches: &ArgMatches,
+    file: &Path,
+    bytes: &[u8],
+) -> Result<Staff, Failure> {
+    let staff = Staff::read(bytes, encoding(matches)?);
     let staff = staff.map_err(|error| format!("{}: {error}", file.display()))?;
-    if !staff.ignored.is_empty() {
-        eprintln!(
-            "hearth: these columns do not count: {}",
-            staff.ignored.join(", ")
-        );
+    let mut lines = Vec::new();
+    if !shell.output.is_quiet() || !staff.warnings.is_empty() {
+        lines = staff.description();
     }
-    Ok(staff.people)
+    if !staff.ignored.is_empty() {
+        lines.push(format!("Ignored columns: {}", staff.ignored.join(", ")));
+    }
+    lines.extend(
+        staff
+            .warnings
+            .iter()
+            .map(|warning| format!("hearth: warning: {warning}")),
+    );
+    for line in lines {
+        // The file's text must not control the terminal.
+        eprintln!("{}", line.replace(char::is_control, " "));
+    }
+    Ok(staff)
 }
 
 /// Writes passwords to a file that only the caller can read. It never replaces another one, which may

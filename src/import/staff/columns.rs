@@ -14,8 +14,39 @@ pub enum Column {
     LastName,
     Email,
     Password,
+    /// A list of groups.
     Groups,
+    /// One group, whatever punctuation its name contains.
+    Department,
+    /// A word such as `Deactivated`.
+    Status,
+    /// A boolean that is false for an inactive user.
+    Enabled,
+    /// A boolean that is true for an inactive user.
+    Disabled,
+    /// The address that the username was derived from. Written by [`super::Staff::write`].
+    DerivedFrom,
 }
+
+impl Column {
+    fn label(self) -> &'static str {
+        match self {
+            Self::Username => "username",
+            Self::FullName | Self::Name => "name",
+            Self::FirstName => "first name",
+            Self::LastName => "last name",
+            Self::Email => "email",
+            Self::Password => "password",
+            Self::Groups => "groups",
+            Self::Department => "one group",
+            Self::Status | Self::Enabled | Self::Disabled => "account status",
+            Self::DerivedFrom => "source of the username",
+        }
+    }
+}
+
+/// The login of Active Directory and Microsoft 365, in the form of an email address.
+const PRINCIPAL_NAME: &str = "userprincipalname";
 
 /// What columns are called, the clearest names first: in small letters, and without what is between
 /// words.
@@ -24,29 +55,32 @@ const NAMES: &[(Column, &[&str])] = &[
         Column::Username,
         &[
             "username",
-            "userid",
-            "uid",
             "samaccountname",
-            "userprincipalname",
             "login",
             "loginname",
+            "logonname",
+            "userlogin",
+            "benutzername",
+            "anmeldename",
+            "nomdutilisateur",
+            "nombredeusuario",
+            "nomeutente",
+            "gebruikersnaam",
+            "uid",
+            PRINCIPAL_NAME,
+            // These often hold an employee number or a full name instead of a login.
+            "userid",
             "account",
             "accountname",
             "jid",
             "user",
-            "benutzername",
             "benutzerkennung",
             "benutzer",
-            "anmeldename",
             "kennung",
-            "nomdutilisateur",
             "identifiant",
             "utilisateur",
-            "nombredeusuario",
             "usuario",
-            "nomeutente",
             "utente",
-            "gebruikersnaam",
         ],
     ),
     (
@@ -136,24 +170,74 @@ const NAMES: &[(Column, &[&str])] = &[
             "groups",
             "group",
             "usergroups",
-            "department",
-            "team",
             "gruppen",
             "gruppe",
-            "abteilung",
             "groupes",
             "groupe",
-            "département",
-            "departement",
             "grupos",
             "grupo",
-            "departamento",
             "gruppi",
-            "reparto",
             "groepen",
+        ],
+    ),
+    (
+        Column::Department,
+        &[
+            "department",
+            "team",
+            "abteilung",
+            "département",
+            "departement",
+            "departamento",
+            "reparto",
             "afdeling",
         ],
     ),
+    (
+        Column::Status,
+        &[
+            "accountstatus",
+            "userstatus",
+            "status",
+            "employmentstatus",
+            "statut",
+            "estado",
+            "stato",
+        ],
+    ),
+    (
+        Column::Enabled,
+        &[
+            "enabled",
+            "accountenabled",
+            "isenabled",
+            "active",
+            "isactive",
+            "aktiv",
+            "aktiviert",
+            "actif",
+            "activo",
+            "attivo",
+            "actief",
+        ],
+    ),
+    (
+        Column::Disabled,
+        &[
+            "disabled",
+            "accountdisabled",
+            "isdisabled",
+            "deactivated",
+            "inactive",
+            "suspended",
+            "blockcredential",
+            "blocked",
+            "locked",
+            "deaktiviert",
+            "gesperrt",
+        ],
+    ),
+    (Column::DerivedFrom, &["usernamederivedfrom"]),
 ];
 
 /// Which column has what.
@@ -174,7 +258,10 @@ impl Columns {
         let place = |name: &&str| folded.iter().position(|own| own == name);
         let known =
             |(column, names): &(Column, &[&str])| Some((*column, names.iter().find_map(place)?));
-        let known: Vec<_> = NAMES.iter().filter_map(known).collect();
+        let mut known: Vec<_> = NAMES.iter().filter_map(known).collect();
+        if known.iter().any(|(column, _)| *column == Column::Groups) {
+            known.retain(|(column, _)| *column != Column::Department);
+        }
         let named = |place: usize| names.get(place).unwrap_or_default().trim().to_owned();
         let ignored = (0..names.len()).filter(|at| known.iter().all(|(_, place)| place != at));
         let columns = Self {
@@ -204,13 +291,49 @@ impl Columns {
         line.get(*place)
     }
 
+    /// Whether the header of the username column is `name`, given in folded form.
+    pub fn username_header_is(&self, name: &str) -> bool {
+        let mut known = self.known.iter();
+        known.any(|(column, _, header)| *column == Column::Username && fold(header) == name)
+    }
+
+    pub fn has_principal_names(&self) -> bool {
+        self.username_header_is(PRINCIPAL_NAME)
+    }
+
+    /// Each used column with its header and its cell in `row`.
+    pub fn cells<'r>(
+        &'r self,
+        row: &'r StringRecord,
+    ) -> impl Iterator<Item = (Column, &'r str, &'r str)> {
+        let known = self.known.iter();
+        known.filter_map(|(column, at, header)| Some((*column, header.as_str(), row.get(*at)?)))
+    }
+
+    /// Each used column as `header (meaning)`.
+    pub fn mapping(&self) -> Vec<String> {
+        let known = self.known.iter();
+        known
+            .map(|(column, _, header)| format!("{header} ({})", column.label()))
+            .collect()
+    }
+
     /// The names of the columns that count, as the file has them.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.known.iter().map(|(.., name)| name.as_str())
     }
 }
 
-fn fold(name: &str) -> String {
+/// Whether a cell holds a known column header.
+pub fn is_header(cell: &str) -> bool {
+    let cell = fold(cell);
+    NAMES
+        .iter()
+        .any(|(_, names)| names.contains(&cell.as_str()))
+}
+
+/// Lowercases a text and drops everything but letters and digits.
+pub fn fold(name: &str) -> String {
     let letters = name.chars().filter(|c| c.is_alphanumeric());
     letters.flat_map(char::to_lowercase).collect()
 }

@@ -5,9 +5,14 @@
 
 mod columns;
 mod passwords;
+mod preview;
+mod quotes;
+mod row;
 #[cfg(test)]
 mod tests;
 mod text;
+
+use std::cmp::Reverse;
 
 use csv::{ReaderBuilder, StringRecord, Terminator};
 use encoding_rs::Encoding;
@@ -17,6 +22,8 @@ use crate::base::secrets::Secret;
 
 use columns::{Column, Columns};
 pub use passwords::MadeUp;
+use row::{Findings, clean};
+pub use text::{encoding_for_label, to_utf8};
 
 /// What can be between two cells.
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
@@ -32,10 +39,26 @@ pub enum Unreadable {
         "no column has user names or mail addresses: the first line has to name the columns, such as username, name, email, groups"
     )]
     NoColumns,
-    #[error("line {0} is in another encoding than the lines before: save the file as UTF-8")]
-    Mixed(u64),
-    #[error("line {0}: a cell begins with a quote that does not end")]
+    #[error(
+        "line {0} is not UTF-8, and the encoding cannot be detected (or the file mixes encodings): save the file as UTF-8, or name its encoding (--encoding, encoding= in the API, or Encoding in the console)"
+    )]
+    UnknownEncoding(u64),
+    #[error(
+        "line {0} is not valid {1}: name the file's encoding (--encoding, encoding= in the API, or Encoding in the console)"
+    )]
+    InvalidText(u64, &'static str),
+    #[error("the file is UTF-8, but was declared as {0}: leave out the encoding or charset")]
+    DeclaredLegacy(&'static str),
+    #[error("this is a workbook or an archive, not CSV: save the sheet as \"CSV UTF-8\"")]
+    Workbook,
+    #[error(
+        "line {0}: a quote is not closed in this line, so the following rows would become part of one cell"
+    )]
     OpenQuote(u64),
+    #[error("line {0} is another header with different columns: put each table in its own file")]
+    SecondHeader(u64),
+    #[error("line {0}: the column {1:?} must be true or false")]
+    NotBoolean(u64, String),
     #[error(
         "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
     )]
@@ -55,85 +78,116 @@ pub struct Staff {
     /// The names of the columns that count.
     pub columns: Vec<String>,
     pub ignored: Vec<String>,
+    /// Guesses, and values that were not taken literally.
+    pub warnings: Vec<String>,
+    mapping: Vec<String>,
+    header_line: u64,
 }
 
 impl Staff {
     /// # Errors
     /// See [`Unreadable`].
     pub fn read(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Self, Unreadable> {
-        let (text, encoding) = text::decode(bytes, encoding)?;
-        let text = text.replace("\r\n", "\n").replace('\r', "\n");
-        let (separator, head, columns) = layout(&text).ok_or(Unreadable::NoColumns)?;
-        let has_open_quote = text.matches('"').count() % 2 == 1;
-        let (mut people, mut is_head) = (Vec::new(), true);
-        let mut numbers = Numbers::new(&text);
-        for line in records(&text, separator) {
-            let line = line.map_err(|error| Unreadable::Broken(error.to_string()))?;
-            let number = numbers.of(&line);
-            // What is before the names of the columns is a title. They may come again.
-            if line == head {
-                is_head = false;
+        let decoded = text::decode(bytes, encoding)?;
+        let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
+        let (separator, header, columns) = layout(&text).ok_or(Unreadable::NoColumns)?;
+        if let Some(line) = quotes::find_unclosed(&text, separator) {
+            return Err(Unreadable::OpenQuote(line));
+        }
+        let (mut people, mut header_line) = (Vec::new(), None);
+        let (mut numbers, mut findings) = (Numbers::new(&text), Findings::default());
+        for record in records(&text, separator) {
+            let record = record.map_err(|error| Unreadable::Broken(error.to_string()))?;
+            let line = numbers.of(&record);
+            // Reports repeat the header on each page.
+            if record == header {
+                header_line.get_or_insert(line);
                 continue;
             }
-            if is_head || line.iter().all(|cell| clean(cell).is_empty()) {
+            if is_other_header(&record, &columns) {
+                return Err(Unreadable::SecondHeader(line));
+            }
+            let is_blank = |cell: &str| clean(cell).is_empty();
+            // Lines above the header are a title.
+            if header_line.is_none() || record.iter().all(is_blank) {
                 continue;
             }
-            if has_open_quote && line.iter().any(|cell| cell.contains('\n')) {
-                return Err(Unreadable::OpenQuote(number));
+            if quotes::spans_rows(&record, separator.into(), columns.count) {
+                return Err(Unreadable::OpenQuote(line));
             }
-            if line
-                .iter()
-                .skip(columns.count)
-                .any(|cell| !clean(cell).is_empty())
-            {
-                return Err(Unreadable::TooLong(number));
+            if !record.iter().skip(columns.count).all(is_blank) {
+                return Err(Unreadable::TooLong(line));
             }
             if people.len() == PEOPLE_MAX {
                 return Err(Unreadable::TooMany);
             }
-            people.push(person(&columns, &line, number));
+            people.push(row::person(&columns, &record, line, &mut findings)?);
         }
+        let encoding = decoded.encoding.name();
+        let guessed = decoded.is_guess.then(|| {
+            format!("the encoding {encoding} is a guess: if the sample rows look wrong, name the right one (--encoding, encoding= in the API, or Encoding in the console)")
+        });
+        let derived = !columns.has(Column::Username) || columns.has_principal_names();
+        let derived = derived
+            .then(|| "usernames are derived from the part of each address before the @".to_owned());
+        let warnings = guessed
+            .into_iter()
+            .chain(derived)
+            .chain(findings.warnings());
         Ok(Self {
             people,
-            encoding: encoding.name(),
+            encoding,
             separator: separator.into(),
             columns: columns.names().map(str::to_owned).collect(),
+            warnings: warnings.collect(),
+            mapping: columns.mapping(),
+            header_line: header_line.unwrap_or_default(),
             ignored: columns.ignored,
         })
     }
 
-    /// The same people in the plainest form of such a file, each in the line where he was.
+    /// Writes the users in canonical form for a request body, keeping their line numbers. The byte
+    /// order mark overrides an `encoding` parameter that described the original file.
     pub fn write(people: &[Person]) -> Vec<u8> {
-        let quoted = |cell: &str| format!("\"{}\"", cell.replace('"', "\"\""));
-        let (mut out, mut line) = ("username,name,email,password,groups\n".to_owned(), 2);
+        let header = "\u{feff}username,name,email,password,status,username derived from,groups\n";
+        let (mut out, mut line) = (header.to_owned(), 2);
         for person in people {
             while line < person.line {
                 out.push('\n');
                 line += 1;
             }
-            let text = |text: &Option<String>| quoted(text.as_deref().unwrap_or_default());
-            let password = person.password.as_ref().map(Secret::expose);
+            let groups = person.groups.as_deref().map(row::join_groups);
             let cells = [
-                quoted(&person.username),
-                text(&person.name),
-                text(&person.email),
-                quoted(password.unwrap_or_default()),
-                quoted(&joined(person.groups.as_deref().unwrap_or_default())),
+                Some(person.username.as_str()),
+                person.name.as_deref(),
+                person.email.as_deref(),
+                person.password.as_ref().map(Secret::expose),
+                Some(if person.is_inactive {
+                    "inactive"
+                } else {
+                    "active"
+                }),
+                person.derived_from.as_deref(),
+                groups.as_deref(),
             ];
-            out.push_str(&cells.join(","));
-            out.push('\n');
-            line += 1;
+            let row = cells.map(|cell| quoted(cell.unwrap_or_default())).join(",") + "\n";
+            line += row.matches('\n').count() as u64;
+            out.push_str(&row);
         }
         out.into_bytes()
     }
 }
 
-/// Names of groups as one cell. A name with a semicolon needs lines.
-fn joined(groups: &[String]) -> String {
-    match groups.iter().any(|group| group.contains(';')) {
-        true => groups.join("\n") + "\n",
-        false => groups.join(";"),
-    }
+fn quoted(cell: &str) -> String {
+    format!("\"{}\"", cell.replace('"', "\"\""))
+}
+
+/// Whether a record is the header of another table, whose rows would be misread.
+fn is_other_header(record: &StringRecord, columns: &Columns) -> bool {
+    let key = columns.get(record, Column::Username);
+    let key = key.or_else(|| columns.get(record, Column::Email));
+    let is_header = |other: Columns| other.len() > 1 && other.len() > other.ignored.len();
+    key.is_some_and(columns::is_header) && Columns::of(record).is_some_and(is_header)
 }
 
 /// Counts lines while they are read. The library leaves out empty ones, and begins before them.
@@ -171,73 +225,19 @@ fn records(text: &str, separator: u8) -> impl Iterator<Item = csv::Result<String
     reader.into_records()
 }
 
-/// The separator with which most columns have a meaning, the line that names them, and the columns.
+/// Finds the separator and the header: the line with the most known columns. A tie goes to a column
+/// called `username`, then to the earlier line.
 fn layout(text: &str) -> Option<(u8, StringRecord, Columns)> {
-    let read = |separator: u8| {
-        let mut lines = records(text, separator).take(HEAD);
-        lines.find_map(|line| {
+    let best_line = |separator: u8| {
+        let lines = records(text, separator).take(HEAD).filter_map(|line| {
             let line = line.ok()?;
             let columns = Columns::of(&line)?;
             Some((separator, line, columns))
+        });
+        lines.min_by_key(|(.., columns)| {
+            Reverse((columns.len(), columns.username_header_is("username")))
         })
     };
-    let found = SEPARATORS.into_iter().rev().filter_map(read);
+    let found = SEPARATORS.into_iter().rev().filter_map(best_line);
     found.max_by_key(|(.., columns)| (columns.len(), columns.count))
-}
-
-fn person(columns: &Columns, line: &StringRecord, number: u64) -> Person {
-    let cell = |column| {
-        let cell = columns.get(line, column).map(clean);
-        cell.filter(|cell| !cell.is_empty()).map(str::to_owned)
-    };
-    let email = cell(Column::Email);
-    let username = match columns.has(Column::Username) {
-        true => cell(Column::Username),
-        false => email.as_deref().map(before_at),
-    };
-    let (first, name) = (cell(Column::FirstName), cell(Column::Name));
-    let last = cell(Column::LastName).or_else(|| name.clone());
-    let both = first.map(|first| {
-        [Some(first), last]
-            .into_iter()
-            .flatten()
-            .collect::<Vec<_>>()
-    });
-    // Blanks may belong to a password.
-    let password = columns.get(line, Column::Password);
-    let password = password.filter(|password| !clean(password).is_empty());
-    Person {
-        line: number,
-        username: username.unwrap_or_default(),
-        name: cell(Column::FullName)
-            .or(both.map(|both| both.join(" ")))
-            .or(name)
-            .or_else(|| cell(Column::LastName)),
-        email,
-        password: password.map(Secret::new),
-        groups: cell(Column::Groups).map(|cell| groups(&cell)),
-    }
-}
-
-fn before_at(address: &str) -> String {
-    address.split('@').next().unwrap_or_default().to_owned()
-}
-
-/// Names between line breaks, semicolons, bars or commas: whatever comes first in this order.
-fn groups(cell: &str) -> Vec<String> {
-    let mut separators = ['\n', ';', '|', ','].into_iter();
-    let separator = separators.find(|separator| cell.contains(*separator));
-    let names = cell.split(separator.unwrap_or('\n')).map(clean);
-    let names = names.filter(|name| !name.is_empty());
-    names.map(str::to_owned).collect()
-}
-
-/// A cell without what nobody sees. Spreadsheets write `="007"` for a text that looks like a number.
-fn clean(cell: &str) -> &str {
-    let is_unseen = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
-    let cell = cell.trim_matches(is_unseen);
-    let text = cell
-        .strip_prefix("=\"")
-        .and_then(|cell| cell.strip_suffix('"'));
-    text.unwrap_or(cell).trim_matches(is_unseen)
 }

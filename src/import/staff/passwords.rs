@@ -1,11 +1,18 @@
 //! Makes up passwords for those who have none in the list.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crate::actions::staff::Person;
 use crate::base::ids::{NoRandomness, random_secret};
 use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
+
+use super::quoted;
+
+/// A spreadsheet reads these as dates when digits follow.
+const MONTHS: [&str; 12] = [
+    "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
+];
 
 /// By the names of the users.
 #[derive(Default)]
@@ -17,25 +24,62 @@ impl MadeUp {
     /// # Errors
     /// The operating system gives no randomness.
     pub fn fill(people: &mut [Person]) -> Result<Self, NoRandomness> {
-        let mut made = HashMap::new();
-        for person in people.iter_mut().filter(|person| person.password.is_none()) {
-            let password = random_secret()?;
+        // A user may have several rows, and they must agree on the password.
+        let with_password = people.iter().filter(|person| person.password.is_some());
+        let with_password: HashSet<String> = with_password.filter_map(username).collect();
+        let mut made: HashMap<String, String> = HashMap::new();
+        for person in people {
+            let Some(name) = username(person).filter(|name| !with_password.contains(name)) else {
+                continue;
+            };
+            let password = made.get(&name).cloned().map_or_else(generate, Ok)?;
             person.password = Some(Secret::new(&*password));
-            let name = person.username.split('@').next().unwrap_or_default();
-            if let Ok(name) = Localpart::parse(name) {
-                made.entry(name.to_string()).or_insert(password);
-            }
+            made.insert(name, password);
         }
         Ok(Self(made))
     }
 
-    /// A file with the passwords of these new users. Without any it is empty.
+    /// A CSV file with the passwords of these new users, or an empty string if there are none.
     pub fn file(&self, new: &[String]) -> String {
-        let made = |name: &String| Some(format!("{name},{}\r\n", self.0.get(name)?));
-        let lines: String = new.iter().filter_map(made).collect();
-        match lines.is_empty() {
-            true => lines,
-            false => format!("username,password\r\n{lines}"),
+        let row = |name: &String| Some(format!("{},{}\r\n", cell(name), cell(self.0.get(name)?)));
+        let rows: String = new.iter().filter_map(row).collect();
+        if rows.is_empty() {
+            return rows;
         }
+        // Excel only reads UTF-8 after a byte order mark.
+        let mark = if rows.is_ascii() { "" } else { "\u{feff}" };
+        format!("{mark}username,password\r\n{rows}")
+    }
+}
+
+fn username(person: &Person) -> Option<String> {
+    let name = person.username.split('@').next()?;
+    Some(Localpart::parse(name).ok()?.to_string())
+}
+
+/// Generates a password that needs no escaping, so that it can be copied from the file as it is.
+fn generate() -> Result<String, NoRandomness> {
+    loop {
+        let password = random_secret()?;
+        if cell(&password) == password {
+            return Ok(password);
+        }
+    }
+}
+
+/// Quotes a cell as in RFC 4180. An apostrophe goes before anything that a spreadsheet could evaluate as a
+/// formula, number, date or boolean.
+fn cell(text: &str) -> String {
+    let word = text.trim_end_matches(|c: char| c.is_ascii_digit() || c == '-');
+    let is_date = word != text && MONTHS.contains(&word);
+    if !text.starts_with(char::is_alphabetic) || is_date || matches!(text, "true" | "false") {
+        return quoted(&format!("'{text}"));
+    }
+    match text
+        .chars()
+        .all(|c| c.is_alphanumeric() || matches!(c, '.' | '_' | '-'))
+    {
+        true => text.to_owned(),
+        false => quoted(text),
     }
 }

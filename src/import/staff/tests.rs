@@ -86,7 +86,7 @@ fn what_would_be_misread_is_an_error() {
                 .collect::<Vec<_>>()
                 .as_slice()
         ),
-        Unreadable::Mixed(3)
+        Unreadable::UnknownEncoding(3)
     );
 }
 

@@ -1,4 +1,4 @@
-//! The text of a file, whatever program has saved it.
+//! Detects the encoding of a text file and decodes it.
 
 use std::borrow::Cow;
 
@@ -6,51 +6,116 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 use super::Unreadable;
 
-/// How many bytes are looked at to tell UTF-16.
-const LOOK: usize = 4096;
+/// How many bytes are examined to detect UTF-16 without a byte order mark.
+const SNIFF_BYTES: usize = 4096;
+/// The magic numbers of ZIP (.xlsx, .ods) and of compound files (.xls).
+const WORKBOOK_MAGIC: [&[u8]; 2] = [b"PK\x03\x04", b"\xD0\xCF\x11\xE0\xA1\xB1"];
+/// Western European text never has this many non-ASCII letters in a row.
+const NON_LATIN_RUN: usize = 4;
+/// The bytes that windows-1252 leaves unassigned.
+const UNASSIGNED: [u8; 5] = [0x81, 0x8D, 0x8F, 0x90, 0x9D];
 
-/// Decodes a file. What has no mark and is no Unicode comes from Windows, unless it is `given`.
-///
-/// # Errors
-/// The lines are in more than one encoding.
-pub fn decode<'b>(
-    bytes: &'b [u8],
-    given: Option<&'static Encoding>,
-) -> Result<(Cow<'b, str>, &'static Encoding), Unreadable> {
-    let (encoding, mark) = match (Encoding::for_bom(bytes), given) {
-        (Some(marked), _) => marked,
-        (None, Some(given)) => (given, 0),
-        (None, None) => (guess(bytes)?, 0),
-    };
-    let bytes = bytes.get(mark..).unwrap_or_default();
-    let (text, _) = encoding.decode_without_bom_handling(bytes);
-    Ok((text, encoding))
+pub struct Decoded<'b> {
+    pub text: Cow<'b, str>,
+    pub encoding: &'static Encoding,
+    /// Other encodings would fit the bytes as well.
+    pub is_guess: bool,
 }
 
-fn guess(bytes: &[u8]) -> Result<&'static Encoding, Unreadable> {
-    let begin = bytes.get(..LOOK).unwrap_or(bytes);
-    let zeros = |first: usize| begin.iter().skip(first).step_by(2);
-    let zeros = |first| zeros(first).filter(|byte| **byte == 0).count();
-    // Half of the bytes of Western letters are zero, and no other text has any.
-    if zeros(1) * 4 > begin.len() {
-        return Ok(UTF_16LE);
+/// Looks up an encoding by its WHATWG label, such as `windows-1251`.
+///
+/// # Errors
+/// The label is unknown.
+pub fn encoding_for_label(label: &str) -> Result<&'static Encoding, String> {
+    Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| {
+        format!("unknown encoding {label:?}: use a name such as utf-8, windows-1251 or shift_jis")
+    })
+}
+
+/// Decodes a file only if that takes no guess.
+///
+/// # Errors
+/// The encoding is not certain, or the bytes are not valid in it.
+pub fn to_utf8<'b>(
+    bytes: &'b [u8],
+    declared: Option<&'static Encoding>,
+) -> Result<Cow<'b, str>, Unreadable> {
+    let certain = declared.or_else(|| sniff_utf16(bytes)).unwrap_or(UTF_8);
+    Ok(decode(bytes, Some(certain))?.text)
+}
+
+/// Decodes by the byte order mark, else by the `declared` encoding, else by the content.
+///
+/// # Errors
+/// The file is not text, or not valid in its encoding.
+pub fn decode<'b>(
+    bytes: &'b [u8],
+    declared: Option<&'static Encoding>,
+) -> Result<Decoded<'b>, Unreadable> {
+    if WORKBOOK_MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
+        return Err(Unreadable::Workbook);
     }
-    if zeros(0) * 4 > begin.len() {
-        return Ok(UTF_16BE);
+    let is_utf8 = || !bytes.is_ascii() && std::str::from_utf8(bytes).is_ok();
+    let (encoding, mark) = match (Encoding::for_bom(bytes), declared) {
+        (Some(marked), _) => marked,
+        (None, Some(declared)) if declared.is_single_byte() && is_utf8() => {
+            return Err(Unreadable::DeclaredLegacy(declared.name()));
+        }
+        (None, Some(declared)) => (declared, 0),
+        (None, None) => (detect(bytes)?, 0),
+    };
+    let bytes = bytes.get(mark..).unwrap_or_default();
+    let (text, has_errors) = encoding.decode_without_bom_handling(bytes);
+    if has_errors {
+        let valid = text
+            .split(char::REPLACEMENT_CHARACTER)
+            .next()
+            .unwrap_or_default();
+        return Err(Unreadable::InvalidText(
+            line_at(valid.as_bytes(), valid.len()),
+            encoding.name(),
+        ));
+    }
+    let is_guess = declared.is_none() && encoding == WINDOWS_1252;
+    Ok(Decoded {
+        text,
+        encoding,
+        is_guess,
+    })
+}
+
+/// In UTF-16, every other byte of ASCII text is zero. Other encodings have no zero bytes.
+fn sniff_utf16(bytes: &[u8]) -> Option<&'static Encoding> {
+    let start = bytes.get(..SNIFF_BYTES).unwrap_or(bytes);
+    let has_zeros = |first: usize| {
+        let every_other = start.iter().skip(first).step_by(2);
+        every_other.filter(|byte| **byte == 0).count() * 4 > start.len()
+    };
+    let mut candidates = [(1, UTF_16LE), (0, UTF_16BE)].into_iter();
+    candidates.find_map(|(first, encoding)| has_zeros(first).then_some(encoding))
+}
+
+fn detect(bytes: &[u8]) -> Result<&'static Encoding, Unreadable> {
+    if let Some(encoding) = sniff_utf16(bytes) {
+        return Ok(encoding);
     }
     let Err(error) = std::str::from_utf8(bytes) else {
         return Ok(UTF_8);
     };
-    // Letters of Windows hardly ever look like UTF-8. If some do, the file was put together.
-    let is_mixed = String::from_utf8_lossy(bytes)
-        .chars()
-        .any(|c| !c.is_ascii() && c != char::REPLACEMENT_CHARACTER);
-    match is_mixed {
+    let has_utf8 = bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
+    let mut runs = bytes.windows(NON_LATIN_RUN);
+    // 0xA0 is the no-break space.
+    let is_non_latin = runs.any(|run| run.iter().all(|byte| !byte.is_ascii() && *byte != 0xA0));
+    match has_utf8 || is_non_latin || bytes.iter().any(|byte| UNASSIGNED.contains(byte)) {
+        true => Err(Unreadable::UnknownEncoding(line_at(
+            bytes,
+            error.valid_up_to(),
+        ))),
         false => Ok(WINDOWS_1252),
-        true => {
-            let before = bytes.get(..error.valid_up_to()).unwrap_or_default();
-            let ends = before.iter().filter(|byte| **byte == b'\n').count();
-            Err(Unreadable::Mixed(ends as u64 + 1))
-        }
     }
+}
+
+fn line_at(bytes: &[u8], offset: usize) -> u64 {
+    let before = bytes.get(..offset).unwrap_or_default();
+    before.split(|byte| *byte == b'\n').count() as u64
 }

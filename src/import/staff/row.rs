@@ -1,0 +1,216 @@
+//! Converts one CSV row into a user.
+
+use std::collections::BTreeSet;
+
+use csv::StringRecord;
+
+use crate::actions::staff::Person;
+use crate::base::secrets::Secret;
+
+use super::Unreadable;
+use super::columns::{Column, Columns, fold};
+
+/// What a spreadsheet saves in place of a formula that failed.
+const ERROR_VALUES: &[&str] = &[
+    "#N/A", "#NV", "#N/D", "#REF!", "#BEZUG!", "#VALUE!", "#WERT!", "#NAME?", "#DIV/0!", "#NULL!",
+    "#NUM!", "#SPILL!", "#ERROR!",
+];
+const TRUE: &[&str] = &[
+    "true",
+    "yes",
+    "y",
+    "1",
+    "x",
+    "on",
+    "wahr",
+    "ja",
+    "j",
+    "vrai",
+    "oui",
+    "si",
+    "sí",
+    "verdadero",
+    "vero",
+    "waar",
+];
+const FALSE: &[&str] = &[
+    "false", "no", "n", "0", "off", "falsch", "nein", "faux", "non", "falso", "nee", "onwaar",
+];
+const ACTIVE: &[&str] = &[
+    "active", "enabled", "aktiv", "actif", "activo", "attivo", "actief",
+];
+const INACTIVE: &[&str] = &[
+    "deactivated",
+    "disabled",
+    "inactive",
+    "suspended",
+    "locked",
+    "blocked",
+    "terminated",
+    "deleted",
+    "archived",
+    "deprovisioned",
+    "deaktiviert",
+    "inaktiv",
+    "gesperrt",
+    "ausgeschieden",
+    "inactif",
+    "désactivé",
+    "inactivo",
+    "desactivado",
+    "inattivo",
+    "disattivato",
+    "inactief",
+];
+/// How many distinct values a warning quotes.
+const QUOTED_MAX: usize = 10;
+
+/// Cell values that were not taken literally.
+#[derive(Default)]
+pub struct Findings {
+    /// The number of rows with an error value, and the first of their lines.
+    error_values: Option<(usize, u64)>,
+    unknown_statuses: BTreeSet<String>,
+}
+
+impl Findings {
+    pub fn warnings(self) -> impl Iterator<Item = String> {
+        let errors = self.error_values.map(|(rows, line)| {
+            format!("spreadsheet errors such as #N/A are treated as empty cells (rows: {rows}, first in line {line})")
+        });
+        let statuses = Vec::from_iter(self.unknown_statuses).join(", ");
+        let statuses = (!statuses.is_empty())
+            .then(|| format!("unknown account statuses are treated as active: {statuses}"));
+        errors.into_iter().chain(statuses)
+    }
+}
+
+/// # Errors
+/// A cell holds something that its column cannot.
+pub fn person(
+    columns: &Columns,
+    row: &StringRecord,
+    line: u64,
+    findings: &mut Findings,
+) -> Result<Person, Unreadable> {
+    let mut is_inactive = false;
+    for (column, header, cell) in columns.cells(row) {
+        let cell = clean(cell);
+        if column != Column::Groups && cell.contains('\n') {
+            return Err(Unreadable::OpenQuote(line));
+        }
+        is_inactive |= marks_inactive(column, cell, findings)
+            .ok_or_else(|| Unreadable::NotBoolean(line, header.to_owned()))?;
+    }
+    if columns
+        .cells(row)
+        .any(|(.., cell)| ERROR_VALUES.contains(&clean(cell)))
+    {
+        findings.error_values.get_or_insert((0, line)).0 += 1;
+    }
+    let cell = |column| {
+        let cell = columns.get(row, column).map(clean);
+        cell.filter(|cell| has_value(cell)).map(str::to_owned)
+    };
+    let email = cell(Column::Email);
+    let (username, derived_from) = match (columns.has(Column::Username), cell(Column::Username)) {
+        (false, _) => (email.as_deref().map(local_part), email.clone()),
+        (true, Some(login)) if columns.has_principal_names() && login.contains('@') => {
+            (Some(local_part(&login)), Some(login))
+        }
+        (true, username) => (username, cell(Column::DerivedFrom)),
+    };
+    let username = username.unwrap_or_default();
+    let (first, name) = (cell(Column::FirstName), cell(Column::Name));
+    let last = cell(Column::LastName).or_else(|| name.clone());
+    let first_and_last = first.map(|first| match last {
+        Some(last) => format!("{first} {last}"),
+        None => first,
+    });
+    // Spaces may be part of a password.
+    let password = columns.get(row, Column::Password);
+    let password = password.filter(|password| has_value(clean(password)));
+    let department = || cell(Column::Department).map(|name| vec![name]);
+    Ok(Person {
+        line,
+        // A leading apostrophe marks text for a spreadsheet, and is never part of a username.
+        username: username.strip_prefix('\'').unwrap_or(&username).to_owned(),
+        derived_from,
+        name: cell(Column::FullName)
+            .or(first_and_last)
+            .or(name)
+            .or_else(|| cell(Column::LastName)),
+        email,
+        password: password.map(Secret::new),
+        groups: cell(Column::Groups)
+            .map(|cell| split_groups(&cell))
+            .or_else(department),
+        is_inactive,
+    })
+}
+
+/// Whether a cell marks the user as inactive; `None` if a boolean column holds something else.
+fn marks_inactive(column: Column, cell: &str, findings: &mut Findings) -> Option<bool> {
+    if !matches!(column, Column::Status | Column::Enabled | Column::Disabled) || !has_value(cell) {
+        return Some(false);
+    }
+    let word = fold(cell);
+    let is = |words: &[&str]| words.contains(&word.as_str());
+    match column {
+        _ if is(INACTIVE) => Some(true),
+        _ if is(ACTIVE) || word.is_empty() => Some(false),
+        // In a status column, 0 can mean either.
+        Column::Status if word == "0" || !(is(TRUE) || is(FALSE)) => {
+            if findings.unknown_statuses.len() < QUOTED_MAX {
+                findings.unknown_statuses.insert(cell.to_owned());
+            }
+            Some(false)
+        }
+        _ if is(TRUE) => Some(column == Column::Disabled),
+        _ if is(FALSE) => Some(column != Column::Disabled),
+        _ => None,
+    }
+}
+
+fn has_value(cell: &str) -> bool {
+    !cell.is_empty() && !ERROR_VALUES.contains(&cell)
+}
+
+fn local_part(address: &str) -> String {
+    address.split('@').next().unwrap_or_default().to_owned()
+}
+
+/// Splits at line breaks, semicolons, bars or commas: the first of these that the cell contains.
+fn split_groups(cell: &str) -> Vec<String> {
+    let mut separators = ['\n', ';', '|', ','].into_iter();
+    let separator = separators.find(|separator| cell.contains(*separator));
+    let names = cell.split(separator.unwrap_or('\n')).map(clean);
+    let mut names: Vec<String> = names
+        .filter(|name| has_value(name))
+        .map(str::to_owned)
+        .collect();
+    names.dedup();
+    names
+}
+
+/// The inverse of [`split_groups`]. The cell always contains its separator, so that punctuation in a
+/// single name is not mistaken for one.
+pub fn join_groups(groups: &[String]) -> String {
+    match groups {
+        [] => ";".to_owned(),
+        // A trailing line break would be trimmed, so the name is repeated instead.
+        [name] if name.contains(';') => format!("{name}\n{name}"),
+        _ if groups.iter().any(|name| name.contains(';')) => groups.join("\n"),
+        _ => groups.join(";") + ";",
+    }
+}
+
+/// Trims invisible characters, and unwraps the `="007"` that keeps a spreadsheet from reading a number.
+pub fn clean(cell: &str) -> &str {
+    let is_invisible = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
+    let cell = cell.trim_matches(is_invisible);
+    let text = cell
+        .strip_prefix("=\"")
+        .and_then(|cell| cell.strip_suffix('"'));
+    text.unwrap_or(cell).trim_matches(is_invisible)
+}
