@@ -54,6 +54,13 @@ impl Query {
         Self(parts.take(PARAMETERS).map(pair).collect())
     }
 
+    /// Adds a value that applies unless the query has the parameter.
+    pub fn with_default(mut self, name: &str, value: Option<&str>) -> Self {
+        self.0
+            .extend(value.map(|value| (name.to_owned(), value.to_owned())));
+        self
+    }
+
     /// The first value of a parameter; `?x` without `=` is the empty string.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.0

@@ -53,6 +53,11 @@ pub(super) trait Request {
         false
     }
 
+    /// The `charset` parameter of a CSV body's `Content-Type`.
+    fn csv_charset(&self) -> Option<&str> {
+        None
+    }
+
     fn wants_local_reads(&self) -> bool {
         false
     }
@@ -138,7 +143,7 @@ pub(super) async fn dispatch<R: Request>(
         }
     };
     let key = request.idempotency_key(&caller.name, &body)?;
-    let query = Query::parse(request.query());
+    let query = Query::parse(request.query()).with_default("encoding", request.csv_charset());
     let caller = dry_run::heed(service, endpoint, &query, Caller { key, ..caller }).await?;
     let headers = Headers::default();
     if let Some(answer) = answered_before(service, endpoint, &caller).await? {

@@ -195,6 +195,20 @@ impl Request for Incoming<'_> {
         self.heads.has_table()
     }
 
+    fn csv_charset(&self) -> Option<&str> {
+        let content_type = self
+            .heads
+            .content_type
+            .as_deref()
+            .filter(|_| self.is_table())?;
+        let mut parameters = content_type
+            .split(';')
+            .filter_map(|part| part.split_once('='));
+        let (_, charset) =
+            parameters.find(|(name, _)| name.trim().eq_ignore_ascii_case("charset"))?;
+        Some(charset.trim().trim_matches('"'))
+    }
+
     fn wants_local_reads(&self) -> bool {
         let consistency = self.request.headers().get(CONSISTENCY);
         consistency.is_some_and(|value| value == "local")
