@@ -15,6 +15,7 @@ mod log;
 mod manual;
 mod open_files;
 mod output;
+mod pagination;
 mod panics;
 mod place;
 mod progress;

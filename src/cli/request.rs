@@ -8,10 +8,11 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Map, Value};
 use ureq::http::{Method, header};
 
-use crate::rest::routes::{Endpoint, Gives, Takes};
+use crate::rest::routes::{Endpoint, Gives, Parameter, Takes};
 
 use super::arguments::{FILE, Field, Kind, SUBSCRIPTIONS, parameters, query_id};
 use super::client::{Answer, Body, Question};
+use super::pagination::Pages;
 use super::prompt;
 use super::shell::Shell;
 use super::verb::{Current, Form, Target, Verb};
@@ -64,8 +65,15 @@ fn ask(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result
 }
 
 fn one(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result<(), Failure> {
+    let (_, endpoint) = route(verb.target)?;
+    let is_paginated = endpoint
+        .pages()
+        .any(|page| is_given(matches, &query_id(page.name)));
+    if is_paginated && !verb.columns.is_empty() {
+        return list_pages(shell, verb, matches, names);
+    }
     let answer = ask(shell, verb, matches, names)?;
-    match route(verb.target)?.1.gives {
+    match endpoint.gives {
         Gives::Nothing if verb.many => Ok(()),
         Gives::Nothing => {
             let first = verb.positional().first().and_then(|id| names(id));
@@ -81,6 +89,24 @@ fn one(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result
         }
         Gives::Entity(_) | Gives::Own => shell.output.list(answer.reader(), verb.columns),
     }
+}
+
+/// Prints a paginated list to its end, or up to `--limit`.
+fn list_pages(
+    shell: &Shell,
+    verb: &Verb,
+    matches: &ArgMatches,
+    names: Names,
+) -> Result<(), Failure> {
+    let (_, endpoint) = route(verb.target)?;
+    let others = parameters(endpoint).filter(|parameter| parameter.name != "limit");
+    let mut asked = question(verb.target, &path(verb.target, names)?)?;
+    asked.path += &query_of(others, matches);
+    let limit = matches.get_one::<i64>(&query_id("limit"));
+    let limit = limit.map_or(usize::MAX, |limit| usize::try_from(*limit).unwrap_or(0));
+    let mut pages = Pages::open(&shell.client, asked, limit)?;
+    let printed = shell.output.list(&mut pages, verb.columns);
+    pages.finish().and(printed)
 }
 
 fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
@@ -128,8 +154,12 @@ pub fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
 }
 
 fn given_query(endpoint: &Endpoint, matches: &ArgMatches) -> String {
+    query_of(parameters(endpoint), matches)
+}
+
+fn query_of(parameters: impl Iterator<Item = &'static Parameter>, matches: &ArgMatches) -> String {
     let mut query = String::new();
-    for parameter in parameters(endpoint) {
+    for parameter in parameters {
         let id = query_id(parameter.name);
         if !is_given(matches, &id) {
             continue;

@@ -78,9 +78,15 @@ pub const TRIES: Parameter = boolean(
     "Only say what would be done: the answer is the true one, and nothing changes",
 );
 
+/// The most items on a page.
+pub const PAGE_LIMIT_MAX: usize = 1000;
+
 /// The parameters of all lists.
 static PAGES: [Parameter; 5] = [
-    integer("limit", "How many items the page has, up to 1,000"),
+    integer(
+        "limit",
+        "The maximum number of items. One page has up to 1,000",
+    ),
     string(
         "after",
         "Where the page begins. The `Link` header of the page before has it",
@@ -125,6 +131,8 @@ pub struct Endpoint {
     pub query: &'static [Parameter],
     /// The field that names an item, if the answer is a list. Some lists consist of names.
     pub key: Option<&'static str>,
+    /// Whether several items can have the same key.
+    pub has_duplicate_keys: bool,
     /// Whether `dryRun=true` says what it would do. What is not done by the log alone cannot be tried.
     pub can_be_tried: bool,
     /// Status of success.
@@ -149,6 +157,7 @@ const fn endpoint(
         summary,
         query: &[],
         key: None,
+        has_duplicate_keys: false,
         can_be_tried: true,
         success: 200,
         refusals: &[],
@@ -252,6 +261,12 @@ impl Endpoint {
     /// Answers with a list whose items have this field, or are names themselves.
     pub const fn by(self, key: &'static str) -> Self {
         with!(self, key: Some(key))
+    }
+
+    /// As [`Endpoint::by`], for a short list in which several items can have the same value.
+    pub const fn by_non_unique(self, key: &'static str) -> Self {
+        let endpoint = self.by(key);
+        with!(endpoint, has_duplicate_keys: true)
     }
 
     pub const fn query(self, query: &'static [Parameter]) -> Self {

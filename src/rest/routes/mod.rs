@@ -11,7 +11,9 @@ mod rooms;
 mod system;
 mod users;
 
-pub use endpoint::{Access, DRY_RUN, Endpoint, Gives, Parameter, Section, TRIES, Takes};
+pub use endpoint::{
+    Access, DRY_RUN, Endpoint, Gives, PAGE_LIMIT_MAX, Parameter, Section, TRIES, Takes,
+};
 pub use find::{find, is_below_public};
 
 /// A path with its endpoints.

@@ -118,7 +118,7 @@ pub static ROUTES: &[Route] = &[
             handler!(occupants::participants),
         )
         .gives::<entities::Participants>()
-        .by("jid")
+        .by_non_unique("jid")
         .query(&[SERVICE])
         .refusals(&[404])],
     },
@@ -127,7 +127,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(ROOMS, "List the occupants", handler!(occupants::occupants))
                 .gives::<entities::Occupants>()
-                .by("jid")
+                .by_non_unique("jid")
                 .query(&[SERVICE])
                 .refusals(&[404]),
         ],
@@ -140,6 +140,7 @@ pub static ROUTES: &[Route] = &[
             handler!(occupants::history),
         )
         .gives::<entities::RoomMessages>()
+        .by_non_unique("delay_stamp")
         .query(&[SERVICE])
         .refusals(&[404])],
     },

@@ -243,7 +243,7 @@ pub static ROUTES: &[Route] = &[
             handler!(nodes::list),
         )
         .gives::<entities::ClusterNodes>()
-        .by("nodeId")],
+        .by("nodeID")],
     },
     Route {
         path: "/clustering/nodes/{nodeId}",

@@ -96,7 +96,10 @@ impl Api {
         for (name, value) in handled.headers.take() {
             if let Ok(value) = HeaderValue::from_str(&value) {
                 let name = HeaderName::from_static(name);
-                response.headers_mut().append(name, value);
+                let exposed = HeaderValue::from_name(name.clone());
+                let headers = response.headers_mut();
+                headers.append(name, value);
+                headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
             }
         }
         if let Some(index) = handled.position {

@@ -143,6 +143,7 @@ impl Page {
         let is_resumed = start.as_ref().is_some_and(Start::is_used);
         let mut chosen = Choice::new(&wanted.page, is_resumed);
         let (mut place, mut last) = (0, None);
+        let mut occurrences: HashMap<String, usize> = HashMap::new();
         while let Some(bytes) = items.next().await {
             let item: Value = serde_json::from_slice(&bytes).unwrap_or_default();
             if place == 0
@@ -150,7 +151,13 @@ impl Page {
             {
                 wanted.check(|field| fields.contains_key(field) || is_entity(endpoint))?;
             }
-            let key = text(at(&item, key));
+            let mut key = text(at(&item, key));
+            if endpoint.has_duplicate_keys {
+                // A cursor must identify one item, so equal keys are numbered.
+                let count = occurrences.entry(key.clone()).or_default();
+                *count += 1;
+                key = format!("{key} {count:06}");
+            }
             last = Some(key.clone());
             if chosen.add(key, &item, Written { place, bytes }) {
                 break;

@@ -13,10 +13,7 @@ use crate::rest::entities;
 use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::path::Query;
-use crate::rest::routes::{Endpoint, Gives};
-
-/// The most items on a page.
-const LIMIT_MAX: usize = 1000;
+use crate::rest::routes::{Endpoint, Gives, PAGE_LIMIT_MAX};
 
 #[derive(Clone, Debug)]
 pub struct Wanted {
@@ -47,10 +44,10 @@ impl Wanted {
             ApiError::illegal(message, given)
         };
         let limit = match text("limit") {
-            None => Some(LIMIT_MAX),
+            None => Some(PAGE_LIMIT_MAX),
             Some(limit) => limit.parse().ok(),
         };
-        let limit = limit.filter(|limit| (1..=LIMIT_MAX).contains(limit));
+        let limit = limit.filter(|limit| (1..=PAGE_LIMIT_MAX).contains(limit));
         let sort = text("sort").map(Sort::parse);
         let has_own_limit = endpoint.query.iter().any(|own| own.name == "limit");
         if sort.is_some() && has_own_limit {
