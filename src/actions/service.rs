@@ -199,7 +199,20 @@ impl Service {
         caller: &Caller,
         command: Command,
     ) -> Result<Reply, ServiceError> {
-        let proposal = self.remembered(None, None, command);
+        self.act_unnoted_once(caller, None, command).await
+    }
+
+    /// As [`Service::act_unnoted`], with the outcome remembered under an idempotency key.
+    ///
+    /// # Errors
+    /// As [`Service::act`].
+    pub(super) async fn act_unnoted_once(
+        &self,
+        caller: &Caller,
+        key: Option<Key>,
+        command: Command,
+    ) -> Result<Reply, ServiceError> {
+        let proposal = self.remembered(key, None, command);
         Ok(self.write(caller, proposal).await??)
     }
 

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use super::pacing::{Pacer, piece_lines};
+use super::retry::{Step, UploadDigest, recall, was_discarded};
 use crate::actions::{AuditText, Caller, Invalid, Service, ServiceError};
 use crate::state::encoding::{self, DecodeError};
 use crate::state::jobs::{
     Addition, Beginning, Command as Change, ExpectedError, ExpectedErrors, Line, Phase, Piece,
 };
-use crate::state::{Command, Reply};
+use crate::state::{Command, Refusal, Reply};
 
 /// How many lines one entry carries out, and about how many bytes they have.
 const TOGETHER: usize = 64;
@@ -17,6 +18,8 @@ const TOGETHER_BYTES: usize = 256 << 10;
 const SENT: usize = 1 << 20;
 /// How many pieces one entry brings.
 const PIECES_SENT: usize = 1024;
+/// How many uploads one `Idempotency-Key` can begin.
+const ATTEMPTS_MAX: usize = 100;
 
 /// A job that is coming.
 pub struct Intake<'s> {
@@ -34,6 +37,7 @@ pub struct Intake<'s> {
     /// By line number, for the lines that have not been sent yet.
     expected: Vec<(u64, ExpectedError)>,
     pacer: Pacer,
+    digest: UploadDigest,
     is_started: bool,
 }
 
@@ -52,18 +56,32 @@ impl<'s> Intake<'s> {
             authority: caller.authority.clone(),
             stops_at_failure,
         }));
-        let text = AuditText::new("handed in a job");
-        let job = match service.act_for_reply(caller, text, begin).await? {
-            Reply::Number(job) => job,
-            other => {
-                let why = format!("unexpected reply: {other:?}");
-                return Err(ServiceError::Internal(why));
+        let mut attempt = 0;
+        let (job, state) = loop {
+            let caller_now = match attempt {
+                0 => caller.clone(),
+                _ => caller.nth(attempt),
+            };
+            let text = AuditText::new("handed in a job");
+            let job = match service
+                .act_for_reply(&caller_now, text, begin.clone())
+                .await?
+            {
+                Reply::Number(job) => job,
+                other => {
+                    let why = format!("unexpected reply: {other:?}");
+                    return Err(ServiceError::Internal(why));
+                }
+            };
+            let state = service.read_for(caller).await?;
+            attempt += 1;
+            if attempt == ATTEMPTS_MAX || !was_discarded(&state, caller, job) {
+                break (job, state);
             }
         };
-        let state = service.read_for(caller).await?;
         let begun = state.jobs.get(job);
         let known = begun.map_or(0, |job| job.total);
-        Ok(Self {
+        let intake = Self {
             service,
             caller,
             job,
@@ -74,8 +92,50 @@ impl<'s> Intake<'s> {
             pieces: Vec::new(),
             expected: Vec::new(),
             pacer: Pacer::default(),
+            digest: UploadDigest::default(),
             is_started: begun.is_none_or(|job| job.phase != Phase::Arrives),
-        })
+        };
+        if caller.key.is_some() && !intake.is_started && known == 0 {
+            let nothing = Addition {
+                job,
+                before: 0,
+                pieces: Vec::new(),
+            };
+            intake.commit(Step::Opened, Change::Add(nothing)).await?;
+        }
+        Ok(intake)
+    }
+
+    async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
+        let key = step.key(self.caller, self.job, self.digest);
+        let committed = self
+            .service
+            .act_unnoted_once(self.caller, key, Command::Jobs(change));
+        committed.await.map(drop)
+    }
+
+    /// Sets the digest of the upload up to and including the line that is added next.
+    pub fn set_digest(&mut self, digest: UploadDigest) {
+        self.digest = digest;
+    }
+
+    /// Checks that a retry repeats what the job has. `digest` covers the known lines, or the whole
+    /// upload if the job has started.
+    ///
+    /// # Errors
+    /// [`Refusal::RequestMismatch`]
+    pub fn verify_retry(&mut self, digest: UploadDigest) -> Result<(), ServiceError> {
+        self.digest = digest;
+        let step = match (self.is_started, self.known) {
+            (true, _) => Step::Started,
+            (false, 0) => return Ok(()),
+            (false, known) => Step::Added(known),
+        };
+        let state = self.service.local_for(self.caller);
+        match recall(&state, step.key(self.caller, self.job, digest)) {
+            Some(Err(refusal @ Refusal::RequestMismatch)) => Err(refusal.into()),
+            _ => Ok(()),
+        }
     }
 
     pub fn job(&self) -> u64 {
@@ -157,9 +217,7 @@ impl<'s> Intake<'s> {
             before: self.sent,
             pieces,
         });
-        self.service
-            .act_unnoted(self.caller, Command::Jobs(add))
-            .await?;
+        self.commit(Step::Added(self.sent + count), add).await?;
         self.sent += count;
         Ok(())
     }
@@ -174,8 +232,7 @@ impl<'s> Intake<'s> {
         if self.sent == 0 {
             return Err(Invalid::Missing("A line").into());
         }
-        let start = Command::Jobs(Change::Start(self.job));
-        self.service.act_unnoted(self.caller, start).await.map(drop)
+        self.commit(Step::Started, Change::Start(self.job)).await
     }
 
     /// Advances a dry run, which the leader does not know of. Returns how long to wait before the next
@@ -202,6 +259,14 @@ impl<'s> Intake<'s> {
 
     /// The job cannot be handed in: nothing of it is carried out.
     pub async fn give_up(self) {
+        let Ok(state) = self.service.read_for(self.caller).await else {
+            return;
+        };
+        // A retry may have continued the job meanwhile.
+        let job = state.jobs.get(self.job);
+        if job.is_none_or(|job| job.phase != Phase::Arrives || job.total != self.sent) {
+            return;
+        }
         let forget = Command::Jobs(Change::Forget(self.job));
         let _ = self.service.act_unnoted(self.caller, forget).await; // the leader forgets it later
     }

@@ -3,6 +3,7 @@
 mod intake;
 mod leader;
 mod pacing;
+mod retry;
 mod simulation;
 
 use crate::state::Command;
@@ -12,6 +13,7 @@ use super::{AuditText, Caller, Service, ServiceError};
 
 pub use intake::Intake;
 pub use leader::start_runner;
+pub use retry::UploadDigest;
 pub use simulation::Simulation;
 
 /// Whether somebody may see a job. Who can do everything sees all of them.

@@ -8,7 +8,7 @@ use futures_util::{StreamExt, stream};
 
 use super::upload::Upload;
 use super::{errors, unread};
-use crate::actions::jobs::{Intake, Simulation};
+use crate::actions::jobs::{Intake, Simulation, UploadDigest};
 use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::server::job_line::JobLine;
@@ -36,16 +36,27 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
     let is_blank = |line: &Bytes| without_bom(line).trim_ascii().is_empty();
     let lines = stream::iter(1_u64..).zip(lines);
     let lines = lines.filter(|(_, line)| ready(!line.as_ref().is_ok_and(is_blank)));
-    let known = usize::try_from(intake.known()).unwrap_or(usize::MAX);
-    let prepared = lines.skip(known).map(|(number, line)| async move {
+    let mut lines = pin!(lines.fuse());
+    let (mut digest, mut repeated) = (UploadDigest::default(), 0);
+    while (intake.is_started() || repeated < intake.known())
+        && let Some((_, line)) = lines.next().await
+    {
+        digest = digest.with(&line.map_err(|error| unread(error, call))?);
+        repeated += 1;
+    }
+    intake.verify_retry(digest)?;
+    if intake.is_started() {
+        return Ok(());
+    }
+    let prepared = lines.map(|(number, line)| async move {
         let line = line.map_err(|error| unread(error, call))?;
-        Ok::<_, ApiError>((number, prepare(call, without_bom(&line)).await, line.len()))
+        Ok::<_, ApiError>((number, prepare(call, without_bom(&line)).await, line))
     });
     let concurrency = call.service.parts.hasher.threads() * LINES_PER_THREAD;
     let mut prepared = pin!(prepared.buffered(concurrency));
     let simulation = Simulation::start(&call.service, &call.caller, intake.job()).await?;
     while let Some(next) = prepared.next().await {
-        let (number, line, size) = next?;
+        let (number, line, bytes) = next?;
         let requests = match line {
             Prepared::Failed(error) => Err(error),
             Prepared::DryRun(line) => line
@@ -63,7 +74,9 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
             Ok(requests) => Ok(requests),
             Err(error) => Err(errors::of_line(error)?),
         };
-        intake.add(Line { number, requests }, size).await?;
+        digest = digest.with(&bytes);
+        intake.set_digest(digest);
+        intake.add(Line { number, requests }, bytes.len()).await?;
         call.deadline.put_off();
     }
     Ok(())

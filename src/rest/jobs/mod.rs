@@ -15,7 +15,7 @@ use super::request::{Answer, Call, DONE};
 use super::server::permission::{check_scope, limited};
 use super::staff;
 use crate::actions::ServiceError;
-use crate::actions::jobs::{Intake, is_seen};
+use crate::actions::jobs::{Intake, UploadDigest, is_seen};
 use crate::actions::staff::WRITE_USERS;
 use crate::http::reading::BodyError;
 use crate::state::jobs::{Failure, Job, Line, Phase};
@@ -46,18 +46,17 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     let (service, caller) = (Arc::clone(&call.service), call.caller.clone());
     let mut intake = Intake::begin(&service, &caller, stops).await?;
     let job = intake.job();
-    if !intake.is_started() {
-        let taken = match call.is_table {
-            true => take_table(&mut call, upload, &mut intake).await,
-            false => lines::read(&call, upload, &mut intake).await,
-        };
-        if let Err(error) = taken {
-            // What the cluster could not do now is handed in again, and goes on where it was.
-            if error.status != StatusCode::SERVICE_UNAVAILABLE {
-                intake.give_up().await;
-            }
-            return Err(error);
+    let taken = match call.is_table {
+        true => take_table(&mut call, upload, &mut intake).await,
+        false => lines::read(&call, upload, &mut intake).await,
+    };
+    if let Err(error) = taken {
+        if !is_resumable(&error, &call) {
+            intake.give_up().await;
         }
+        return Err(error);
+    }
+    if !intake.is_started() {
         intake.finish().await?;
         if call.caller.is_trying() {
             complete_dry_run(&call, &mut intake).await?;
@@ -75,6 +74,15 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     call.headers
         .add("location", format!("/hearth/v1/jobs/{job}"));
     Ok(Answer::json(StatusCode::ACCEPTED, &entity))
+}
+
+/// Whether the lines that have arrived are kept for a retry. After a timeout one may be under way.
+fn is_resumable(error: &ApiError, call: &Call) -> bool {
+    match error.status {
+        StatusCode::SERVICE_UNAVAILABLE => true,
+        StatusCode::REQUEST_TIMEOUT | StatusCode::UNPROCESSABLE_ENTITY => call.caller.key.is_some(),
+        _ => false,
+    }
 }
 
 /// Runs all lines of a dry run within its request. They wait for the rate limit like those of a real
@@ -98,6 +106,10 @@ async fn take_table(call: &mut Call, upload: Upload, intake: &mut Intake<'_>) ->
     let most = call.service.config().limits.bulk_body_bytes;
     let body = upload.whole(most).await;
     call.body = body.map_err(|error| unread(error, call))?;
+    intake.verify_retry(UploadDigest::default().with(&call.body))?;
+    if intake.is_started() {
+        return Ok(());
+    }
     let (table, rules) = (staff::read(call)?, staff::rules(&call.query)?);
     let mut left_out = intake.known();
     let kept = call
