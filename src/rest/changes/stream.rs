@@ -1,7 +1,7 @@
 //! The feed as server-sent events (HTML Living Standard §9.2).
 //!
-//! A frame with an `id` and no data moves the position that a browser will come back with, and wakes
-//! nobody. So it is sign of life and bookmark in one.
+//! The first position and the heartbeat are named events with data, because some clients drop frames
+//! without data and would then reconnect without `Last-Event-ID`. `onmessage` receives changes only.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
@@ -60,7 +60,7 @@ pub async fn open(call: Call) -> Result<Answer> {
         found => found,
     };
     let reader = reader.map_err(refused)?;
-    first += &bookmark(&reader.position());
+    first += &position_event("position", &reader.position());
     let watching = Watching {
         grounds: call.service.grounds(&call.caller, &call.service.local()),
         service: call.service,
@@ -82,8 +82,9 @@ fn frame(id: &Position, event: &Value) -> String {
     format!("id: {id}\ndata: {event}\n\n")
 }
 
-fn bookmark(position: &Position) -> String {
-    format!("id: {position}\n\n")
+fn position_event(name: &str, position: &Position) -> String {
+    let data = json!({ "position": position.to_string() });
+    format!("event: {name}\n{}", frame(position, &data))
 }
 
 impl Watching {
@@ -129,7 +130,7 @@ impl Watching {
             }
             if Instant::now() >= self.beat {
                 self.beat = Instant::now() + BEAT;
-                return Some(bookmark(&self.reader.position()));
+                return Some(position_event("heartbeat", &self.reader.position()));
             }
         }
     }
