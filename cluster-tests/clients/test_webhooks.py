@@ -26,6 +26,7 @@ class Receiver:
         subprocess.run(command, check=True, capture_output=True)
         self.deliveries: list[tuple[dict, bytes]] = []
         self.answers: list[int] = []
+        self.headers: dict[str, str] = {}
         receiver = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -36,6 +37,8 @@ class Receiver:
                 self.send_response(status)
                 self.send_header("Location", "/elsewhere")
                 self.send_header("Content-Length", "0")
+                for name, value in receiver.headers.items():
+                    self.send_header(name, value)
                 self.end_headers()
 
             def log_message(self, *_):

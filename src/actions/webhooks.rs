@@ -20,6 +20,7 @@ use super::{AuditText, Caller, Invalid, Service, ServiceError};
 /// What every secret begins with, by Standard Webhooks.
 const PREFIX: &str = "whsec_";
 const URL_MAX: usize = 2048;
+const AUTHORIZATION_MAX: usize = 4096;
 /// How long the old secret can count after a rotation.
 const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
@@ -43,7 +44,7 @@ impl Service {
     pub async fn create_webhook(
         &self,
         caller: &Caller,
-        settings: Settings,
+        mut settings: Settings,
         after: Option<Position>,
     ) -> Result<(u64, Secret), ServiceError> {
         check(caller, &settings)?;
@@ -52,6 +53,7 @@ impl Service {
             let why = "There are no webhooks until all nodes run the new release";
             return Err(ServiceError::NotNow(why.to_owned()));
         }
+        resolve_authorization(&mut settings, None)?;
         let seed = self.seed(caller, b"webhook")?;
         let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
         let text = AuditText::new(format!("created a webhook to {}", settings.url));
@@ -80,11 +82,14 @@ impl Service {
         &self,
         caller: &Caller,
         id: u64,
-        settings: Settings,
+        mut settings: Settings,
         after: Option<Position>,
     ) -> Result<(), ServiceError> {
         check(caller, &settings)?;
         let state = self.read().await?;
+        let current = state.webhooks.get(id);
+        let current = current.filter(|webhook| webhook.is_changed_by(&caller.authority));
+        resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
         let is_old = |webhook: &Arc<Webhook>| webhook.standing.position.life != self.life();
         let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
         let position = after.or_else(|| now().map(|_| self.position(state.index)));
@@ -177,6 +182,31 @@ impl Service {
             None => Activity::Resting,
         }
     }
+}
+
+/// An empty authorization removes the header. A missing one keeps the `current` header, but never for
+/// another URL: that would reveal the credential to whoever can edit the webhook.
+fn resolve_authorization(
+    settings: &mut Settings,
+    current: Option<&Settings>,
+) -> Result<(), Invalid> {
+    if let Some(given) = &settings.authorization {
+        let is_printable = given.0.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+        if !is_printable || given.0.len() > AUTHORIZATION_MAX {
+            return Err(Invalid::Webhook(
+                "authorization must be at most 4096 printable ASCII characters",
+            ));
+        }
+        settings.authorization.take_if(|given| given.0.is_empty());
+    } else if let Some(current) = current.filter(|current| current.authorization.is_some()) {
+        if current.url != settings.url {
+            return Err(Invalid::Webhook(
+                "to change url, set authorization again or remove it",
+            ));
+        }
+        settings.authorization.clone_from(&current.authorization);
+    }
+    Ok(())
 }
 
 fn named(caller: &Caller, id: u64) -> Named {

@@ -106,6 +106,7 @@ pub async fn create(call: &Call) -> Result<Done> {
     let settings = Settings {
         url: call.form.get("url").trim().to_owned(),
         kinds: kinds.collect::<Result<_>>()?,
+        authorization: None,
     };
     let (caller, service) = (call.caller(), call.service());
     let (_, secret) = service.create_webhook(&caller, settings, None).await?;

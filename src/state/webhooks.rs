@@ -12,6 +12,7 @@ use super::changes::Kind;
 use super::encoding::{self, DecodeError};
 use super::{Authority, Collection, Context, Facts, Output, Records, Refusal, Reply};
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 use crate::base::position::Position;
 
 /// How many webhooks there can be.
@@ -24,6 +25,16 @@ pub struct SigningKey(pub Box<[u8]>);
 impl fmt::Debug for SigningKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("SigningKey(***)")
+    }
+}
+
+/// The value of the `Authorization` header that a receiver requires.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Authorization(pub String);
+
+impl fmt::Debug for Authorization {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Authorization(***)")
     }
 }
 
@@ -57,6 +68,9 @@ pub struct Standing {
     pub failure: Option<Failure>,
     /// Whether the receiver has said that it is gone (410).
     pub is_off: bool,
+    /// Where the batch in flight ends, so that every retry has the same events and `webhook-id`.
+    #[serde(with = "Since::<3>")]
+    pub batch_end: Option<Position>,
 }
 
 impl Standing {
@@ -67,6 +81,7 @@ impl Standing {
             waiting: None,
             failure: None,
             is_off: false,
+            batch_end: None,
         }
     }
 
@@ -83,6 +98,8 @@ pub struct Settings {
     pub url: String,
     /// Empty: all that its owner may read.
     pub kinds: Vec<Kind>,
+    #[serde(with = "Since::<3>")]
+    pub authorization: Option<Authorization>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,11 +181,16 @@ impl Webhooks {
         Ok(())
     }
 
-    fn advance(&mut self, progress: Progress) {
+    fn advance(&mut self, mut progress: Progress) {
         let found = self.by_id.get_mut(&progress.id);
         let Some(webhook) = found.filter(|webhook| webhook.tag == progress.tag) else {
             return;
         };
+        if progress.standing.position == webhook.standing.position {
+            // A periodic report may be older than the batch. Before format 3 both are `None`.
+            progress.standing.batch_end =
+                progress.standing.batch_end.or(webhook.standing.batch_end);
+        }
         if progress.standing.position.order() >= webhook.standing.position.order() {
             Arc::make_mut(webhook).standing = progress.standing;
         }
@@ -218,7 +240,10 @@ impl Collection for Webhooks {
             } => self.change(&named, |webhook| {
                 webhook.settings = settings;
                 webhook.tag = cx.index;
-                webhook.standing = Standing::at(position.unwrap_or(webhook.standing.position));
+                webhook.standing = Standing {
+                    batch_end: webhook.standing.batch_end.filter(|_| position.is_none()),
+                    ..Standing::at(position.unwrap_or(webhook.standing.position))
+                };
             })?,
             Command::Rotate { named, key, until } => self.change(&named, |webhook| {
                 let former = std::mem::replace(&mut webhook.key, key);
@@ -271,6 +296,9 @@ pub mod arbitrary {
             prop::collection::vec(prop::sample::select(vec![Kind::Users, Kind::Rooms]), 0..2)
                 .prop_map(|kinds| Settings {
                     url: "https://receiver.example/in".into(),
+                    authorization: kinds
+                        .contains(&Kind::Rooms)
+                        .then(|| Authorization("Bearer token".into())),
                     kinds,
                 })
         };
@@ -288,6 +316,10 @@ pub mod arbitrary {
                 standing: Standing {
                     failure,
                     is_off,
+                    batch_end: (id % 4 == 0).then_some(Position {
+                        index: 9,
+                        ..position
+                    }),
                     ..Standing::at(position)
                 },
             },
@@ -326,6 +358,7 @@ mod tests {
         let settings = Settings {
             url: "https://receiver.example/in".into(),
             kinds: Vec::new(),
+            authorization: None,
         };
         let (name, since) = ("portal".to_owned(), None);
         let create = Command::Create {

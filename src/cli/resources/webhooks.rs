@@ -1,10 +1,13 @@
 //! `hearth webhook`: addresses that are told what changes.
 
-use clap::{Arg, ArgMatches, value_parser};
+use std::path::PathBuf;
+
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use serde_json::{Map, Value, json};
 
 use crate::cli::Failure;
 use crate::cli::client::Body;
+use crate::cli::prompt;
 use crate::cli::request::{current, path, question, text, texts};
 use crate::cli::shell::Shell;
 use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, put, verb};
@@ -65,6 +68,8 @@ const URL: &str = "url";
 const URL_HEAD: &str = "URL";
 const TYPES: &str = "types";
 const AFTER: &str = "after";
+const AUTHORIZATION_FILE: &str = "authorization-file";
+const NO_AUTHORIZATION: &str = "no-authorization";
 const OVERLAP: &str = "overlap";
 
 fn types() -> Vec<Arg> {
@@ -77,7 +82,12 @@ fn types() -> Vec<Arg> {
         .long(AFTER)
         .value_name("POSITION")
         .help("Tell what came after this position [default: what comes from now on]");
-    vec![types, after]
+    let authorization = Arg::new(AUTHORIZATION_FILE)
+        .long(AUTHORIZATION_FILE)
+        .value_name("FILE")
+        .value_parser(value_parser!(PathBuf))
+        .help("Send the first line of this file as the Authorization header; - for standard input");
+    vec![types, after, authorization]
 }
 
 fn changes() -> Vec<Arg> {
@@ -85,7 +95,15 @@ fn changes() -> Vec<Arg> {
         .long(URL)
         .value_name(URL_HEAD)
         .help("The new address");
-    std::iter::once(url).chain(types()).collect()
+    let remove = Arg::new(NO_AUTHORIZATION)
+        .long(NO_AUTHORIZATION)
+        .action(ArgAction::SetTrue)
+        .conflicts_with(AUTHORIZATION_FILE)
+        .help("Stop sending an Authorization header");
+    std::iter::once(url)
+        .chain(types())
+        .chain([remove])
+        .collect()
 }
 
 fn overlap() -> Vec<Arg> {
@@ -99,7 +117,7 @@ fn overlap() -> Vec<Arg> {
 }
 
 /// Changes a body as the arguments say.
-fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
+fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
     for field in [URL, AFTER] {
         if let Some(text) = text(matches, field) {
             body.insert(field.to_owned(), text.into());
@@ -109,6 +127,18 @@ fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
     if !types.is_empty() {
         body.insert(TYPES.to_owned(), types.into());
     }
+    if let Some(file) = matches.get_one::<PathBuf>(AUTHORIZATION_FILE) {
+        body.insert(
+            "authorization".to_owned(),
+            prompt::password_in(file)?.into(),
+        );
+    } else if matches!(
+        matches.try_get_one::<bool>(NO_AUTHORIZATION),
+        Ok(Some(true))
+    ) {
+        body.insert("authorization".to_owned(), "".into());
+    }
+    Ok(())
 }
 
 fn send(shell: &Shell, (target, path): (Target, &str), body: Value) -> Result<Value, Failure> {
@@ -132,7 +162,7 @@ fn print(shell: &Shell, answer: &Value) -> Result<(), Failure> {
 
 fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let mut body = Map::new();
-    change(&mut body, matches);
+    change(&mut body, matches)?;
     let path = path(verb.target, |_| None)?;
     print(shell, &send(shell, (verb.target, &path), body.into())?)
 }
@@ -141,7 +171,7 @@ fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure>
     let mut body: Map<String, Value> =
         serde_json::from_value(current(shell, verb, matches)?.value)?;
     body.retain(|field, _| [URL, TYPES].contains(&field.as_str()));
-    change(&mut body, matches);
+    change(&mut body, matches)?;
     let path = path(verb.target, |id| text(matches, id))?;
     send(shell, (verb.target, &path), body.into())?;
     shell.done(verb, &text(matches, "{webhook}").unwrap_or_default());

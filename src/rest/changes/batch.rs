@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::event::Filter;
 use crate::actions::changes::{FollowError, Reader};
 use crate::base::clock::Timestamp;
+use crate::base::position::Position;
 
 /// See the module.
 pub struct Batch {
@@ -37,6 +38,16 @@ impl Batch {
         let last = self.events.last();
         last.and_then(|event| event["id"].as_str())
             .unwrap_or_default()
+    }
+
+    /// Drops the events after `end`.
+    pub fn truncate(&mut self, end: Position) {
+        self.events.retain(|event| {
+            let id = event["id"]
+                .as_str()
+                .and_then(|id| id.parse::<Position>().ok());
+            id.is_some_and(|id| id.order() <= end.order())
+        });
     }
 
     /// Takes events until it is full. Returns how many entries it has looked at: none if the reader

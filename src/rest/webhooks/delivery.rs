@@ -1,8 +1,8 @@
 //! Tells receivers what changes, from the node that leads: in order, one delivery at a time, and
 //! again until it is accepted.
 //!
-//! Each webhook has a task. Once a second at most, the log gets to know how far they all are. So a new
-//! leader repeats the last second, and receivers ignore what is not later than what they have.
+//! Each webhook has a task. It commits the end of a batch before the first attempt, so every retry has the
+//! same events and `webhook-id`, also at a new leader. Other progress is committed once a second.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,11 +17,12 @@ use ureq::Agent;
 
 use super::health::problems;
 use super::post::{Answer, agent, post};
-use crate::actions::Service;
-use crate::actions::changes::{FollowError, Reader};
+use crate::actions::changes::{FollowError, Lost, Reader};
 use crate::actions::webhooks::Activity;
+use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::ids::random_bytes;
+use crate::base::position::Position;
 use crate::base::worker::{Next, RunResult, Task, Worker};
 use crate::rest::changes::{Batch, Filter, lost_event};
 use crate::state::webhooks::{Command as Change, Failure, Progress, Standing, Webhook};
@@ -91,7 +92,8 @@ impl Dispatcher {
     /// The progress that the log does not have yet.
     fn progress(&self, state: &State) -> Vec<Progress> {
         let progress = self.senders.iter().filter_map(|(id, sender)| {
-            let (standing, tag) = (sender.standing.borrow().clone(), sender.webhook.tag);
+            let (mut standing, tag) = (sender.standing.borrow().clone(), sender.webhook.tag);
+            standing.batch_end = standing.batch_end.filter(|_| stores_batches(state));
             let is_known = state.webhooks.get(*id)?.standing == standing;
             let id = *id;
             (!is_known).then_some(Progress { id, tag, standing })
@@ -133,6 +135,11 @@ impl Task for Dispatcher {
     }
 }
 
+/// Before format 3, only the leader's memory has the end of the batch in flight.
+fn stores_batches(state: &State) -> bool {
+    state.nodes.format() >= 3
+}
+
 fn begin(service: &Arc<Service>, id: u64, webhook: Arc<Webhook>) -> Sender {
     let (told, standing) = watch::channel(webhook.standing.clone());
     let delivery = Delivery {
@@ -157,6 +164,9 @@ struct Delivery {
 
 impl Delivery {
     async fn run(self) {
+        while self.load_progress().await.is_err() {
+            sleep(ROUND).await;
+        }
         loop {
             let failure = self.told.borrow().failure.clone();
             if let Some(failure) = failure {
@@ -174,11 +184,52 @@ impl Delivery {
         }
     }
 
+    /// A new leader may not have applied its predecessor's last progress when this task starts.
+    async fn load_progress(&self) -> Result<(), ServiceError> {
+        let state = self.service.read().await?;
+        let current = state.webhooks.get(self.id);
+        if let Some(current) = current.filter(|current| current.tag == self.webhook.tag) {
+            self.told.send_replace(current.standing.clone());
+        }
+        Ok(())
+    }
+
+    /// Fixes the end of the batch in flight, and commits it unless the log has it already.
+    async fn commit_batch(&self, end: Position) -> Result<(), ServiceError> {
+        self.told.send_modify(|told| told.batch_end = Some(end));
+        let state = self.service.local();
+        let stored = state
+            .webhooks
+            .get(self.id)
+            .and_then(|webhook| webhook.standing.batch_end);
+        if stored == Some(end) || !stores_batches(&state) {
+            return Ok(());
+        }
+        drop(state);
+        let progress = Progress {
+            id: self.id,
+            tag: self.webhook.tag,
+            standing: self.told.borrow().clone(),
+        };
+        let advance = Command::Webhooks(Change::Advance(vec![progress]));
+        self.service.act_repeatedly(advance).await
+    }
+
     /// Waits for something to tell, and tries once to deliver it.
     async fn deliver_next(&self) -> Result<(), FollowError> {
-        let position = self.told.borrow().position;
+        let Standing {
+            position,
+            batch_end,
+            ..
+        } = *self.told.borrow();
         let mut reader = match self.service.follow(Some(position)).await {
             Err(FollowError::Lost(lost)) => {
+                // A retry keeps its id. Only the ids of other events have an event number.
+                let is_retry =
+                    |end: &Position| end.event.is_none() && end.order() >= lost.oldest.order();
+                let now = batch_end.filter(is_retry).unwrap_or(lost.now);
+                let lost = Lost { now, ..lost };
+                self.commit_batch(now).await?;
                 let event = lost_event(&lost, &position.to_string());
                 let next = Standing::at(lost.now);
                 let happened = Timestamp::now();
@@ -188,12 +239,23 @@ impl Delivery {
             }
             reader => reader?,
         };
-        let Some(batch) = self.collect(&mut reader).await? else {
+        let Some(mut batch) = self.collect(&mut reader).await? else {
             return Ok(());
         };
+        let read = reader.position();
+        let end = batch_end
+            .filter(|end| end.order() < read.order())
+            .unwrap_or(read);
+        batch.truncate(end);
+        if batch.events.is_empty() {
+            // The types or the owner's rights have changed since the first attempt.
+            self.told.send_replace(Standing::at(end));
+            return Ok(());
+        }
+        self.commit_batch(end).await?;
         let id = batch.last_id().to_owned();
         let happened = batch.happened.unwrap_or_else(Timestamp::now);
-        let mut next = Standing::at(reader.position());
+        let mut next = Standing::at(end);
         next.waiting = batch.is_full().then_some(happened);
         self.send(&id, &batch.events, next, happened).await;
         Ok(())
@@ -218,7 +280,8 @@ impl Delivery {
             if examined == 0 {
                 if began.elapsed() > NOTED {
                     let position = reader.position();
-                    self.told.send_modify(|told| told.position = position);
+                    self.told
+                        .send_modify(|told| (told.position, told.batch_end) = (position, None));
                     return Ok(None);
                 }
                 tokio::select! {

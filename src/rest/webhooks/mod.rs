@@ -17,7 +17,7 @@ use super::request::{Answer, Call, DONE};
 use crate::actions::webhooks::Activity;
 use crate::actions::{Invalid, Service, ServiceError};
 use crate::base::clock::Timestamp;
-use crate::state::webhooks::{Settings, Webhook};
+use crate::state::webhooks::{Authorization, Settings, Webhook};
 use crate::state::{Refusal, State};
 
 pub use delivery::start_delivery;
@@ -32,6 +32,8 @@ struct Body {
     /// The position after which it is told what changes.
     #[serde(default)]
     after: String,
+    /// Missing keeps the current header, and empty removes it.
+    authorization: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -105,7 +107,12 @@ fn settings(body: &Body) -> Result<Settings> {
         false => kinds(&body.types.join(","))?,
     };
     let url = body.url.clone();
-    Ok(Settings { url, kinds })
+    let authorization = body.authorization.clone().map(Authorization);
+    Ok(Settings {
+        url,
+        kinds,
+        authorization,
+    })
 }
 
 fn id(call: &Call) -> Result<u64> {
@@ -126,6 +133,7 @@ fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> Value
         "id": id,
         "url": settings.url,
         "types": types.collect::<Vec<_>>(),
+        "hasAuthorization": settings.authorization.is_some(),
         "owner": webhook.owner.name,
         "created": webhook.created.to_stamp(),
         "state": activity,

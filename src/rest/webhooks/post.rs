@@ -4,8 +4,9 @@
 //! So neither its name nor a redirect leads into the network behind this node.
 
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use actix_web::http::header::HttpDate;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hmac::{Hmac, Mac};
@@ -97,8 +98,11 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
 /// The receiver cannot be reached, or does not answer in time.
 pub fn post(agent: &Agent, webhook: &Webhook, id: &str, body: &str) -> Result<Answer, String> {
     let now = Timestamp::now();
-    let answer = agent
-        .post(webhook.settings.url.as_str())
+    let mut request = agent.post(webhook.settings.url.as_str());
+    if let Some(authorization) = &webhook.settings.authorization {
+        request = request.header(header::AUTHORIZATION, authorization.0.as_str());
+    }
+    let answer = request
         .header(header::CONTENT_TYPE, "application/json")
         .header("webhook-id", id)
         .header("webhook-timestamp", now.seconds().to_string())
@@ -108,7 +112,16 @@ pub fn post(agent: &Agent, webhook: &Webhook, id: &str, body: &str) -> Result<An
     let after = answer.headers().get(header::RETRY_AFTER);
     Ok(Answer {
         status: answer.status().as_u16(),
-        retry_after: after.and_then(|after| after.to_str().ok()?.parse().ok()),
+        retry_after: after.and_then(|after| retry_after(after.to_str().ok()?, now)),
+    })
+}
+
+/// The seconds to wait for a `Retry-After` that is a number or a date (RFC 9110 §10.2.3).
+fn retry_after(value: &str, now: Timestamp) -> Option<u64> {
+    value.parse().ok().or_else(|| {
+        let date = SystemTime::from(value.parse::<HttpDate>().ok()?);
+        let date = date.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
+        Some(date.saturating_sub(u64::try_from(now.seconds()).ok()?))
     })
 }
 

@@ -1,0 +1,85 @@
+"""A retried delivery is the same delivery, and carries the Authorization header of its webhook."""
+
+import datetime
+import email.utils
+import os
+import subprocess
+import time
+
+import pytest
+
+from conftest import SECRET, Node, create_user, eventually, start_cluster
+from test_webhooks import Receiver, allowing, subjects
+from test_xmpp_failover import leader
+
+
+@pytest.fixture
+def receiver(tmp_path):
+    receiver = Receiver(tmp_path)
+    yield receiver
+    receiver.server.shutdown()
+
+
+def subscribe(node, receiver, **more):
+    answer = node.api("POST", "/webhooks", own=True, json={"url": receiver.url, "types": ["users"], **more})
+    assert answer.status_code == 201, answer.text
+    return f"/webhooks/{answer.json()['id']}"
+
+
+@pytest.mark.parametrize("fails_over", [False, True])
+def test_a_retry_has_the_same_id_and_events(receiver, fails_over):
+    nodes = start_cluster(config=allowing(receiver)) if fails_over else [Node(allowing(receiver)).serving()]
+    subscribe(nodes[0], receiver)
+    receiver.answers = [504]
+    old_leader = leader(nodes) if fails_over else None
+    create_user(nodes[0], "ann")
+    headers, body = receiver.delivery(0)
+    create_user(nodes[0], "bob")
+    if old_leader:
+        old_leader.kill()
+        nodes.remove(old_leader)
+    again, repeated = receiver.delivery(1)
+    assert (again["webhook-id"], repeated) == (headers["webhook-id"], body)
+    assert subjects(receiver.delivery(2)[1]) == ["users/bob"]
+    for node in nodes:
+        assert node.stop() == 0
+
+
+def test_retry_after_can_be_a_date(receiver):
+    node = Node(allowing(receiver)).serving()
+    path, later = subscribe(node, receiver), time.time() + 600
+    receiver.answers = [503]
+    receiver.headers = {"Retry-After": email.utils.formatdate(later, usegmt=True)}
+    create_user(node, "ann")
+    next_try = eventually(lambda: node.api("GET", path, own=True).json()["nextTry"], "the failure")
+    assert datetime.datetime.fromisoformat(next_try).timestamp() == pytest.approx(later, abs=20)
+    assert node.stop() == 0
+
+
+def test_the_authorization_header_is_sent_and_never_shown(receiver):
+    node = Node(allowing(receiver)).serving()
+    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
+    path = subscribe(node, receiver, authorization="Bearer hunter2")
+
+    def edit(*options, text=""):
+        command = [os.environ["HEARTH_BIN"], "webhook", "edit", path.rsplit("/", 1)[1], *options]
+        return subprocess.run(command, env=environment, input=text, capture_output=True, text=True, timeout=60, check=False).returncode
+
+    def header_for(name):
+        create_user(node, name)
+        sent = eventually(lambda: [headers for headers, body in receiver.deliveries if f"users/{name}" in subjects(body)], name)
+        return sent[0].get("authorization")
+
+    assert header_for("ann") == "Bearer hunter2"
+    shown = node.api("GET", path, own=True)
+    assert shown.json()["hasAuthorization"]
+    assert "hunter2" not in shown.text + node.api("GET", "/logs/security").text + "".join(node.log)
+    assert edit("--types", "users,groups") == 0
+    assert header_for("bob") == "Bearer hunter2"
+    assert edit("--url", f"{receiver.url}/other") != 0
+    assert node.api("PUT", path, own=True, json={"url": receiver.url, "authorization": "a\r\nb: c"}).status_code == 400
+    assert edit("--authorization-file", "-", text="Basic YTpi\n") == 0
+    assert header_for("cid") == "Basic YTpi"
+    assert edit("--no-authorization") == 0
+    assert header_for("dee") is None
+    assert node.stop() == 0
