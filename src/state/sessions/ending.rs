@@ -32,6 +32,24 @@ pub struct Departure {
 
 impl Sessions {
     pub(super) fn end(&mut self, sessions: Vec<Arc<Session>>, reason: EndReason) -> Output {
+        self.end_with_heirs(sessions, reason, |_| true)
+    }
+
+    /// Ends detached sessions to make room for a new one. The other detached sessions are probably
+    /// abandoned too, so unconfirmed messages go to connected clients, or wait for the new one.
+    pub(super) fn evict(&mut self, sessions: Vec<Arc<Session>>) -> Output {
+        self.end_with_heirs(sessions, EndReason::Closed, |other| {
+            other.detached.is_none()
+        })
+    }
+
+    /// `is_heir` selects the remaining sessions that can take over unconfirmed messages.
+    fn end_with_heirs(
+        &mut self,
+        sessions: Vec<Arc<Session>>,
+        reason: EndReason,
+        is_heir: fn(&Session) -> bool,
+    ) -> Output {
         if sessions.is_empty() {
             return Output::default();
         }
@@ -42,7 +60,7 @@ impl Sessions {
         let ended = |session| Event::SessionEnded { session, reason };
         let events = sessions.iter().cloned().map(ended).collect();
         let effect = Effect::SessionsEnded {
-            departures: self.departures(&sessions, reason),
+            departures: self.departures(&sessions, reason, is_heir),
             sessions,
             reason,
         };
@@ -63,7 +81,12 @@ impl Sessions {
 
     /// What the end of these sessions means for their users. What a client has missed that begins
     /// anew waits for that.
-    fn departures(&self, ended: &[Arc<Session>], reason: EndReason) -> Vec<Departure> {
+    fn departures(
+        &self,
+        ended: &[Arc<Session>],
+        reason: EndReason,
+        is_heir: fn(&Session) -> bool,
+    ) -> Vec<Departure> {
         let mut unconfirmed = BTreeMap::<Localpart, Vec<u64>>::new();
         for session in ended {
             if let Some(user) = session.jid.bare.localpart() {
@@ -72,12 +95,13 @@ impl Sessions {
             }
         }
         let departure = |(user, mut unconfirmed): (Localpart, Vec<u64>)| {
+            let heirs: Vec<_> = self.of(&user).filter(|one| is_heir(one)).collect();
             // Another client may still confirm them.
-            let others = self.of(&user).flat_map(|one| one.deliveries.unconfirmed());
+            let others = heirs.iter().flat_map(|one| one.deliveries.unconfirmed());
             let others: BTreeSet<u64> = others.collect();
             unconfirmed.retain(|message| !others.contains(message));
             let is_offline = self.of(&user).next().is_none();
-            let available = self.of(&user).filter(|one| one.accepts_messages());
+            let available = heirs.into_iter().filter(|one| one.accepts_messages());
             let available = available.filter(|_| reason != EndReason::Conflict);
             Departure {
                 is_offline,

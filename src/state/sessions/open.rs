@@ -130,7 +130,7 @@ impl Sessions {
             EndReason::NodeGone
         };
         let mut output = self.end(old, reason);
-        output.append(self.end(evicted, EndReason::Closed));
+        output.append(self.evict(evicted));
         let session = Arc::new(Session {
             jid: new.jid,
             serial: cx.index,

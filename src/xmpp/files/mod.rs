@@ -30,13 +30,16 @@ const SHARE: usize = 10;
 const LAST: Duration = Duration::from_secs(10);
 /// What clients may do.
 const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
-/// Precedes the slot's token in the query of a PUT URL, for clients that send no headers.
-pub const TOKEN_QUERY: &str = "token=";
 
 /// The file that a path is about. The name behind it is for people.
 fn id(request: &HttpRequest) -> Option<FileId> {
     let id = request.path().split('/').nth(1)?;
     id.parse().ok()
+}
+
+/// The slot's token in `/<id>/<name>/<token>`, the PUT URL for clients that send no headers.
+fn token_in_path(request: &HttpRequest) -> Option<&str> {
+    request.path().split('/').nth(3)
 }
 
 impl Server {

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use tokio::time::{Instant, timeout_at};
 
-use super::{TOKEN_QUERY, id, refuse};
+use super::{id, refuse, token_in_path};
 use crate::actions::files::{NotTaken, Slot, media_type};
 use crate::actions::{Service, ServiceError};
 use crate::cluster::NotKept;
@@ -58,7 +58,7 @@ fn check<'r>(
 ) -> Result<(Slot, Option<&'r str>), (StatusCode, String)> {
     let text = |name| request.headers().get(name)?.to_str().ok();
     let token = text(header::AUTHORIZATION).and_then(|text| text.strip_prefix("Bearer "));
-    let token = token.or_else(|| request.query_string().strip_prefix(TOKEN_QUERY));
+    let token = token.or_else(|| token_in_path(request));
     let slot = token.and_then(|token| service.slot(token.trim()));
     let Some(slot) = slot.filter(|slot| Some(slot.id) == id(request)) else {
         let why = "This needs a slot that is not older than five minutes; ask the server for one";

@@ -6,7 +6,6 @@ use crate::base::jid::BareJid;
 use crate::state::State;
 use crate::state::files::Fault;
 use crate::xmpp::caps::{identity, info};
-use crate::xmpp::files::TOKEN_QUERY;
 use crate::xmpp::forms::report;
 use crate::xmpp::ns;
 use crate::xmpp::session::Session;
@@ -58,7 +57,7 @@ impl Request<'_> {
         // Such clients also ignore the headers of a slot. Others keep the token out of the URL, which
         // proxies may log.
         let put_url = match is_legacy {
-            true => format!("{url}?{TOKEN_QUERY}{token}"),
+            true => format!("{url}/{token}"),
             false => url.clone(),
         };
         let put = Element::new("put", ns::UPLOAD).with_attr("url", put_url);
