@@ -349,6 +349,8 @@ fn user() -> impl Strategy<Value = users::Command> {
         }),
         1 => (prop::collection::vec(person(), 1..3), any::<bool>())
             .prop_map(|(people, adopts)| users::Command::Renew(users::Renewal { people, adopts })),
+        1 => (names(), names(), 0..2_u8)
+            .prop_map(|(from, to, id)| users::Command::RenameEntry(users::EntryRename { id: [id; 16], from, to })),
         1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
         1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
             users::Command::Remember(users::Verified { username, password: "1".into(), verifier, outdated: None })
@@ -363,6 +365,7 @@ fn person() -> impl Strategy<Value = users::Person> {
         |(username, name, password, disabled, vcard, photo)| users::Person {
             entry: users::Entry {
                 dn: format!("uid={username}").into(),
+                id: name.as_ref().map(|_| [u8::from(disabled); 16]),
                 password: password.into(),
                 disabled,
                 has_vcard: vcard.is_some(),
