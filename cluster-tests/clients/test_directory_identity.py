@@ -12,7 +12,7 @@ import pytest
 import requests
 
 import slapd as directory
-from conftest import PASSWORD, PATIENCE, Node
+from conftest import PATIENCE, SECRET, Node
 from device import Device
 from slapd import OPEN, entry
 from test_directory import change, company, gets_in, renew, use
@@ -216,6 +216,6 @@ def test_a_failing_server_is_skipped(slapd, node, code, operation):
 
 
 def test_the_check_runs_without_a_login(node):
-    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_USER": "admin", "HEARTH_PASSWORD": PASSWORD}
-    done = subprocess.run([os.environ["HEARTH_BIN"], "directory", "check"], env=environment, capture_output=True, text=True)
+    environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
+    done = subprocess.run([os.environ["HEARTH_BIN"], "directory", "check"], env=environment, capture_output=True, check=False, text=True)
     assert done.returncode == 0 and "enable the ppolicy overlay" in done.stdout, done

@@ -50,7 +50,7 @@ def can_listen():
 def modify(ldif):
     # Passwords can only be set over TLS. The certificate is the one that Samba generates.
     command = ["ldapmodify", "-a", "-x", "-H", f"ldaps://{HOST}", "-D", ADMIN, "-w", PASSWORD]
-    done = subprocess.run(command, input=ldif, text=True, capture_output=True, env={**os.environ, "LDAPTLS_REQCERT": "never"})
+    done = subprocess.run(command, input=ldif, text=True, capture_output=True, check=False, env={**os.environ, "LDAPTLS_REQCERT": "never"})
     assert done.returncode == 0, done.stderr
 
 
@@ -76,7 +76,7 @@ def samba():
         ]
         domain = ["--realm=CORP.EXAMPLE", "--domain=CORP", "--host-name=dc1", f"--host-ip={HOST}", "--dns-backend=NONE"]
         provision = [tools[1], "domain", "provision", "-s", config, f"--targetdir={home}", f"--adminpass={PASSWORD}", *domain]
-        done = subprocess.run([*provision, *(f"--option={option}" for option in options)], capture_output=True, text=True)
+        done = subprocess.run([*provision, *(f"--option={option}" for option in options)], capture_output=True, check=False, text=True)
         assert done.returncode == 0, done.stderr
         options += ["server services=ldap", "ldap server require strong auth=no"]
         serve = [tools[0], "--foreground", "--no-process-group", "--model=single", "-s", config]
