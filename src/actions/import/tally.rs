@@ -79,24 +79,21 @@ impl Tally {
     }
 
     /// What became of them.
-    pub fn counts(&self) -> [(u64, &'static str); 5] {
+    pub fn counts(&self) -> [(u64, &'static str); 6] {
         [
             (self.new, "new"),
             (self.same, "as before"),
             (self.replaced, "replaced"),
             (self.different, "different here"),
             (self.refused, "refused"),
+            (self.skipped, "skipped (no such account or room)"),
         ]
     }
 
     /// The same without those of which there are none.
     pub fn text(&self) -> String {
         let counts = self.counts();
-        let skipped = [(self.skipped, "skipped (no such account or room)")];
-        let counts = counts
-            .iter()
-            .chain(&skipped)
-            .filter(|(count, _)| *count > 0);
+        let counts = counts.iter().filter(|(count, _)| *count > 0);
         let counts: Vec<String> = counts
             .map(|(count, what)| format!("{count} {what}"))
             .collect();

@@ -84,6 +84,7 @@ impl Openfire {
         self.heed(Part::Settings);
         self.find_admins(domain);
         self.report_unsupported();
+        self.settle_registration_defaults();
         let opener = Opener::of_properties(self.options.security.as_ref());
         let (mut has_secret, mut count) = (false, 0);
         let mut directory = Directory::default();

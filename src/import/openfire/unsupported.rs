@@ -4,7 +4,8 @@
 use std::net::IpAddr;
 
 use super::Openfire;
-use crate::actions::properties::catalog::ALL;
+use crate::actions::import::line::{Line, Property};
+use crate::actions::properties::{ALL, PASSWORD_CHANGE, REGISTRATION};
 
 /// The values of a setting that make a difference.
 #[derive(Clone, Copy)]
@@ -150,13 +151,6 @@ const UNSUPPORTED: &[(&str, When, &str)] = &[
     ),
 ];
 
-/// Properties that are on in Openfire and off in Hearth unless they are stored, the kind of provider
-/// whose tables they write to, and what they allow.
-const ON_BY_DEFAULT: [(&str, &str, &str); 2] = [
-    ("register.password", "auth", "change their passwords"),
-    ("register.inband", "user", "register accounts"),
-];
-
 impl When {
     fn matches(self, value: &str) -> bool {
         let value = value.trim();
@@ -197,13 +191,22 @@ impl Openfire {
                 self.report.decide(*key, *why);
             }
         }
-        for (key, provider, action) in ON_BY_DEFAULT {
-            if self.property(key).is_none() && self.uses_database(provider) {
-                let why = format!(
-                    "on by default in Openfire, but off in Hearth: set it to true if clients should still {action}"
-                );
-                self.report.decide(key, why);
-            }
+    }
+
+    /// Two properties default to on in Openfire and to off in Hearth, and a dump has no defaults.
+    /// Users can go on changing their passwords, but an import never opens registration.
+    pub(super) fn settle_registration_defaults(&mut self) {
+        if self.property(PASSWORD_CHANGE.key).is_none() && self.uses_database("auth") {
+            self.report.count("properties", 1);
+            self.last.push(Line::Property(Property {
+                key: PASSWORD_CHANGE.key.to_owned(),
+                value: true.to_string(),
+                replaces: false,
+            }));
+        }
+        if self.property(REGISTRATION.key).is_none() && self.uses_database("user") {
+            let why = "on by default in Openfire, but off in Hearth: set it to true if clients should still register accounts";
+            self.report.lose(REGISTRATION.key, why);
         }
     }
 
