@@ -7,10 +7,11 @@ use std::path::{Path, PathBuf};
 use super::hsqldb;
 use super::input::Input;
 use super::problem::{Problem, Result};
+use super::sql::Dialect;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// SQL of PostgreSQL, or of MySQL and MariaDB if this is true.
+    /// SQL. `is_mysql` is set for MySQL and MariaDB, where a backslash is an escape.
     Sql { is_mysql: bool },
     /// The embedded database, whose `.script` this is.
     Embedded(PathBuf),
@@ -46,10 +47,11 @@ const OTHERS: [(&[u8], &str); 12] = [
         b"SQLite format 3",
         "is a database of SQLite, which Openfire does not use",
     ),
-    (b"TAPE", SQL_SERVER),
+    (
+        b"TAPE",
+        "is a backup of SQL Server: restore it, and write a script with schema and data using Tasks > Generate Scripts in Management Studio",
+    ),
 ];
-const SQL_SERVER: &str =
-    "is of SQL Server: only dumps of PostgreSQL, MySQL and the embedded database can be read";
 /// What a text with SQL has near its beginning.
 const SQL: [&str; 8] = [
     "create table",
@@ -60,31 +62,6 @@ const SQL: [&str; 8] = [
     "-- ",
     "set statement_timeout",
     "create database",
-];
-/// What only dumps of MySQL and MariaDB have. Other databases do not keep capital letters in the names
-/// of columns, of which nearly every table of Openfire has some.
-const MYSQL: [&str; 13] = [
-    "-- MySQL",
-    "-- MariaDB",
-    "/*!",
-    "/*M!",
-    "phpMyAdmin",
-    "ENGINE=",
-    "`",
-    "groupName",
-    "conversationID",
-    "serviceID",
-    "roomID",
-    "propValue",
-    "storedKey",
-];
-/// What only others have.
-const NO_MYSQL: [&str; 5] = [
-    "PostgreSQL database",
-    "FROM stdin;",
-    " public.",
-    "\"public\".",
-    ".dbo.",
 ];
 
 impl Kind {
@@ -124,26 +101,16 @@ impl Kind {
                 "is a dump of ejabberd's own database: make XEP-0227 of it with ejabberdctl export_piefxis DIR",
             ));
         }
-        if text.contains("[dbo].") {
-            return Err(says(SQL_SERVER));
-        }
-        if !SQL.iter().any(|words| text.contains(words)) {
+        let dialect = Dialect::detect(start);
+        if dialect != Dialect::SqlServer && !SQL.iter().any(|words| text.contains(words)) {
             return Err(says(
                 "is no dump: pg_dump and mysqldump make one, and so does the folder embedded-db of Openfire",
             ));
         }
         Ok(Self::Sql {
-            is_mysql: is_mysql(&given),
+            is_mysql: dialect == Dialect::MySql,
         })
     }
-}
-
-/// Whether a backslash in a text is an escape. What comes first decides: people write about databases,
-/// too.
-fn is_mysql(text: &str) -> bool {
-    let first = |marks: &[&str]| marks.iter().filter_map(|mark| text.find(mark)).min();
-    let other = first(&NO_MYSQL).unwrap_or(usize::MAX);
-    first(&MYSQL).is_some_and(|mark| mark < other)
 }
 
 fn of_xml(text: &str) -> std::result::Result<Kind, &'static str> {
@@ -203,39 +170,4 @@ fn of_folder(folder: &Path) -> Result<Kind> {
         "{} has neither openfire.script nor files of XEP-0227",
         folder.display()
     )))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn tools_without_a_name_are_known_by_how_they_write() {
-        for (text, expected) in [
-            (
-                "INSERT INTO openfire.ofUser (username,storedKey) VALUES",
-                true,
-            ),
-            (
-                "CREATE TABLE \"ofGroup\" (\n  \"groupName\" varchar(50)",
-                true,
-            ),
-            (
-                "insert into public.ofuser (username) values ('`storedKey`')",
-                false,
-            ),
-            ("CREATE TABLE \"public\".\"ofuser\" (\n \"username\"", false),
-            (
-                "INSERT INTO openfire.dbo.ofUser (username,storedKey)",
-                false,
-            ),
-            (
-                "-- MySQL dump\nINSERT INTO `x` VALUES ('FROM stdin;')",
-                true,
-            ),
-            ("-- Adminer 4.8.1 PostgreSQL 15.5 dump", false),
-        ] {
-            assert_eq!(is_mysql(text), expected, "{text}");
-        }
-    }
 }

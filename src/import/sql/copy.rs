@@ -42,7 +42,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 continue;
             };
             let values = line.split(|byte| *byte == b'\t');
-            let values: Vec<_> = values.map(|value| self.value(value)).collect();
+            let values = values.map(|value| self.value(value));
+            let values = values.collect::<Result<Vec<_>>>()?;
             if values.len() < columns.len() && self.scanner.peek()?.is_none() {
                 return Err(Problem::cut(&format!("within the table {table}")));
             }
@@ -52,36 +53,32 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         }
     }
 
-    fn value(&self, raw: &[u8]) -> Option<String> {
+    /// Decodes before it unescapes: in Shift JIS or GBK a character can end with a backslash byte.
+    fn value(&self, raw: &[u8]) -> Result<Option<String>> {
         if raw == NULL {
-            return None;
+            return Ok(None);
         }
-        if !raw.contains(&b'\\') {
-            return Some(self.scanner.decode(raw.to_vec()));
+        let escaped = self.scanner.charset.decode(raw.to_vec())?;
+        if !escaped.contains('\\') {
+            return Ok(Some(escaped));
         }
-        let mut text = Vec::with_capacity(raw.len());
-        let mut rest = raw;
-        while let Some((&byte, after)) = rest.split_first() {
-            rest = after;
-            if byte != b'\\' {
-                text.push(byte);
+        let mut text = String::with_capacity(escaped.len());
+        let mut characters = escaped.chars();
+        while let Some(character) = characters.next() {
+            if character != '\\' {
+                text.push(character);
                 continue;
             }
-            let Some((&letter, after)) = rest.split_first() else {
-                text.push(byte);
-                break;
-            };
-            rest = after;
-            text.push(match letter {
-                b'b' => 8,
-                b'f' => 12,
-                b'n' => b'\n',
-                b'r' => b'\r',
-                b't' => b'\t',
-                b'v' => 11,
+            text.push(match characters.next().unwrap_or(character) {
+                'b' => '\u{8}',
+                'f' => '\u{c}',
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'v' => '\u{b}',
                 other => other,
             });
         }
-        Some(self.scanner.decode(text))
+        Ok(Some(text))
     }
 }

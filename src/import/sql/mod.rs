@@ -1,10 +1,13 @@
-//! Dumps of PostgreSQL and MySQL: text with SQL, read once from the beginning to the end.
+//! SQL dumps of PostgreSQL, MySQL, SQL Server and Oracle, read in one pass.
 //!
 //! They differ in how texts are written, and in `COPY`, which only PostgreSQL has. Everything that is
 //! not about the tables of Openfire is skipped, but never what may have been a row of theirs.
 
+mod charset;
 mod copy;
+mod dialect;
 mod scanner;
+mod script;
 #[cfg(test)]
 pub mod tests;
 
@@ -15,6 +18,8 @@ use std::rc::Rc;
 use super::problem::{Problem, Result};
 use super::row::{Columns, Row};
 use scanner::{Scanner, Token};
+
+pub use dialect::Dialect;
 
 /// What gets the rows, with the name of their table in small letters.
 pub trait Sink {
@@ -71,7 +76,7 @@ struct Dump<'s, R, S> {
 /// The dump is cut or damaged, or has the tables of several servers.
 pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<Told> {
     let mut dump = Dump {
-        scanner: Scanner::new(input, is_mysql),
+        scanner: Scanner::new(input, is_mysql)?,
         sink,
         columns: HashMap::new(),
         database: String::new(),
@@ -83,9 +88,10 @@ pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<T
     if comments.begun > comments.complete {
         return Err(Problem::cut("before its last line"));
     }
+    dump.scanner.charset.verify()?;
     Ok(Told {
         narrow: match is_mysql {
-            true => dump.scanner.narrow(&dump.charsets),
+            true => dump.scanner.charset.narrow(&dump.charsets),
             false => None,
         },
         tables: dump.columns.into_keys().collect(),
@@ -102,6 +108,9 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         match &first {
             Token::Sign(b';') => {}
             Token::Sign(b'\\') => self.command()?,
+            word if self.is_client_command(word) => {
+                self.scanner.line(&mut Vec::new())?;
+            }
             word if word.is("delimiter") => self.procedures()?,
             word if word.is("create") => self.create()?,
             word if word.is("insert") || word.is("replace") => self.insert()?,
@@ -181,14 +190,17 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             loop {
                 match self.token()? {
                     Token::Sign(b';') => break,
-                    Token::Text(value) | Token::Word(value) => values.push(value),
+                    word if word.is("to") => {}
+                    Token::Text(value) | Token::Word(value) | Token::Name(value) => {
+                        values.push(value)
+                    }
                     _ => {}
                 }
             }
         }
         let value = values.first().map(String::as_str).unwrap_or_default();
         if what.is("client_encoding") || what.is("names") {
-            self.scanner.set_encoding(value);
+            self.scanner.charset.declare(value)?;
         } else if what.is("standard_conforming_strings") {
             self.scanner.has_escapes = value.eq_ignore_ascii_case("off");
         }
@@ -246,6 +258,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         if !token.is("table") {
             return match token {
                 Token::Sign(b';') => Ok(()),
+                _ if self.scanner.dialect.is_script() => self.skip_object(token),
                 _ => self.skip(),
             };
         }
@@ -271,7 +284,8 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 word if depth == 0 && word.is("charset") => is_charset = true,
                 Token::Sign(b'(') => {
                     depth += 1;
-                    is_first = depth == 1;
+                    // Later parentheses hold storage options.
+                    is_first = depth == 1 && columns.is_empty();
                 }
                 Token::Sign(b')') => depth -= 1,
                 Token::Sign(b',') => is_first = depth == 1,
@@ -334,10 +348,16 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 "the dump does not say which columns {table} has: make it again {option}"
             ))
         })?;
+        if self.scanner.dialect == Dialect::Oracle {
+            self.check_large_columns(&table, &columns)?;
+        }
         loop {
             match self.token()? {
                 Token::Sign(b'(') => {
-                    let values = self.values()?;
+                    let values = match self.scanner.dialect.is_script() {
+                        true => self.expressions(0)?,
+                        false => self.values()?,
+                    };
                     check(&table, &columns, values.len())?;
                     let columns = Rc::clone(&columns);
                     self.sink.row(&table, Row { columns, values })?;
@@ -360,19 +380,24 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         loop {
             match self.token()? {
                 Token::Sign(b')') if depth == 0 => {
-                    let plain = self.plain(word);
+                    let plain = self.plain(word)?;
                     values.push(value.or(plain));
                     return Ok(values);
                 }
                 Token::Sign(b',') if depth == 0 => {
-                    let plain = self.plain(word.take());
+                    let plain = self.plain(word.take())?;
                     values.push(value.take().or(plain));
                 }
                 Token::Sign(b'(') => depth += 1,
                 Token::Sign(b')') => depth -= 1,
                 Token::Text(text) if value.is_none() => {
                     let is_hex = matches!(word.as_deref(), Some("x" | "X"));
-                    value = Some(if is_hex { self.hex(&text) } else { text });
+                    value = Some(if is_hex { self.hex(&text)? } else { text });
+                }
+                Token::Sign(b'|') => {
+                    return Err(Problem::new(
+                        "the dump joins values with ||, which is only supported in scripts of Oracle: create it with pg_dump or mysqldump",
+                    ));
                 }
                 // Such as `_binary`: the character set of what follows.
                 Token::Word(found) if found.starts_with('_') => {}
@@ -383,17 +408,17 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
     }
 
     /// A value without quotes.
-    fn plain(&self, word: Option<String>) -> Option<String> {
-        let word = word.filter(|word| !word.eq_ignore_ascii_case("null"))?;
-        match word.strip_prefix("0x") {
-            Some(hex) => Some(self.hex(hex)),
-            None => Some(word),
+    fn plain(&self, word: Option<String>) -> Result<Option<String>> {
+        let word = word.filter(|word| !word.eq_ignore_ascii_case("null"));
+        match word.as_deref().and_then(|word| word.strip_prefix("0x")) {
+            Some(hex) => self.hex(hex).map(Some),
+            None => Ok(word),
         }
     }
 
-    fn hex(&self, text: &str) -> String {
+    fn hex(&self, text: &str) -> Result<String> {
         let bytes = data_encoding::HEXLOWER_PERMISSIVE.decode(text.as_bytes());
-        self.scanner.decode(bytes.unwrap_or_default())
+        self.scanner.charset.decode(bytes.unwrap_or_default())
     }
 }
 

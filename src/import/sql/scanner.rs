@@ -2,17 +2,15 @@
 //!
 //! A dump may have gigabytes, and a text megabytes. So nothing but the present text is in memory.
 
-use std::cell::Cell;
-use std::collections::HashSet;
 use std::io::{self, Read};
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
-
+use super::Dialect;
+use super::charset::Charset;
 use crate::import::problem::{Problem, Result};
 
 const BUFFER: usize = 256 << 10;
 /// The longest text in a dump, in bytes.
-const TEXT_MAX: usize = 256 << 20;
+pub const TEXT_MAX: usize = 256 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Token {
@@ -46,11 +44,12 @@ pub struct Scanner<R> {
     at: usize,
     /// Whether a backslash in a text begins an escape.
     pub has_escapes: bool,
-    pub encoding: &'static Encoding,
-    /// What the dump itself calls its encoding.
-    charset: String,
-    /// Whether it had texts that are not in UTF-8, although it should.
-    is_mixed: Cell<bool>,
+    pub dialect: Dialect,
+    pub charset: Charset,
+    /// Whether the last token was `GO` or `/`, which end a batch in a script.
+    pub is_batch_end: bool,
+    /// A token that follows an implied semicolon.
+    pending: Option<Token>,
     /// Whether texts are wanted now.
     pub keeps: bool,
     /// What comments say of the dump itself.
@@ -65,18 +64,26 @@ pub struct Comments {
 }
 
 impl<R: Read> Scanner<R> {
-    pub fn new(input: R, has_escapes: bool) -> Self {
-        Self {
+    pub fn new(input: R, is_mysql: bool) -> io::Result<Self> {
+        let mut scanner = Self {
             input,
             buffer: Vec::new(),
             at: 0,
-            has_escapes,
-            encoding: UTF_8,
-            charset: String::new(),
-            is_mixed: Cell::new(false),
+            has_escapes: is_mysql,
+            dialect: Dialect::MySql,
+            charset: Charset::new(Dialect::MySql),
+            is_batch_end: false,
+            pending: None,
             keeps: true,
             comments: Comments::default(),
+        };
+        if !is_mysql {
+            scanner.fill()?;
+            let script = Some(Dialect::detect(&scanner.buffer)).filter(|found| found.is_script());
+            scanner.dialect = script.unwrap_or(Dialect::Postgres);
+            scanner.charset = Charset::new(scanner.dialect);
         }
+        Ok(scanner)
     }
 
     fn fill(&mut self) -> io::Result<bool> {
@@ -135,59 +142,138 @@ impl<R: Read> Scanner<R> {
         Ok((has_end || !out.is_empty()).then_some(()))
     }
 
-    /// A text of these bytes. Databases that know no encoding may have mixed them, and what is called
-    /// latin1 is often UTF-8.
-    pub fn decode(&self, bytes: Vec<u8>) -> String {
-        let text = |encoding: &'static Encoding, bytes: &[u8]| {
-            let (text, _) = encoding.decode_without_bom_handling(bytes);
-            text.into_owned()
-        };
-        if ![UTF_8, WINDOWS_1252].contains(&self.encoding) {
-            return text(self.encoding, &bytes);
+    /// Like `until`, but never stops at the second byte of a character.
+    fn until_character(&mut self, ends: &[u8], mut out: Option<&mut Vec<u8>>) -> Result<bool> {
+        if !self.charset.has_lead_bytes() {
+            return self.until(ends, out);
         }
-        String::from_utf8(bytes).unwrap_or_else(|error| {
-            self.is_mixed.set(true);
-            text(WINDOWS_1252, error.as_bytes())
-        })
+        let mut follows_lead = false;
+        while let Some(byte) = self.peek()? {
+            let is_trail = follows_lead && byte >= 0x40;
+            if !is_trail && ends.contains(&byte) {
+                return Ok(true);
+            }
+            follows_lead = !is_trail && self.charset.is_lead_byte(byte);
+            self.at += 1;
+            if let Some(out) = &mut out {
+                out.push(byte);
+                if out.len() > TEXT_MAX {
+                    return Err(Problem::new("the dump has a text of more than 256 MiB"));
+                }
+            }
+        }
+        Ok(false)
     }
 
-    /// The character set of a dump of MySQL, if it lacks letters of tables with these ones. The tool
-    /// has written question marks instead.
-    pub fn narrow(&self, tables: &HashSet<String>) -> Option<String> {
-        let charset = match self.charset.as_str() {
-            "" if self.is_mixed.get() => "latin1",
-            "" | "utf8mb4" | "binary" => return None,
-            other => other,
-        };
-        let is_wide = match charset {
-            "utf8" | "utf8mb3" => tables.contains("utf8mb4"),
-            other => tables.is_empty() || tables.iter().any(|table| table != other),
-        };
-        is_wide.then(|| charset.to_owned())
+    /// Skips spaces within the line, and returns the next byte without taking it.
+    fn peek_in_line(&mut self) -> io::Result<Option<u8>> {
+        while matches!(self.peek()?, Some(b' ' | b'\t' | b'\r')) {
+            self.at += 1;
+        }
+        self.peek()
+    }
+
+    /// Takes an opening parenthesis if one follows.
+    pub fn take_parenthesis(&mut self) -> io::Result<bool> {
+        let is_next = self.peek_in_line()? == Some(b'(');
+        self.at += usize::from(is_next);
+        Ok(is_next)
     }
 
     /// The next token; `None` at the end of the dump.
     pub fn token(&mut self) -> Result<Option<Token>> {
+        self.is_batch_end = false;
+        if let Some(token) = self.pending.take() {
+            return Ok(Some(token));
+        }
+        let mut starts_line = false;
         loop {
             let Some(byte) = self.next()? else {
                 return Ok(None);
             };
             let after = self.peek()?;
             match (byte, after) {
-                (byte, _) if byte.is_ascii_whitespace() => {}
-                (b'-', Some(b'-')) => self.comment()?,
+                (byte, _) if byte.is_ascii_whitespace() => starts_line |= byte == b'\n',
+                (b'-', Some(b'-')) => {
+                    self.comment()?;
+                    starts_line = true;
+                }
                 (b'#', _) if self.has_escapes => self.comment()?,
                 (b'/', Some(b'*')) => self.long_comment()?,
                 (b'\'', _) => return self.text(self.has_escapes).map(Some),
+                (b'`' | b'"', _) => return self.quoted(byte).map(Some),
+                _ if self.dialect.is_script() => {
+                    return self.script_token(byte, starts_line).map(Some);
+                }
                 (b'e' | b'E', Some(b'\'')) => {
                     self.next()?;
                     return self.text(true).map(Some);
                 }
-                (b'`' | b'"', _) => return self.quoted(byte).map(Some),
                 (b'$', _) if !self.has_escapes => self.dollars()?,
                 (byte, _) if is_of_word(byte) => return self.word(byte).map(Some),
                 (byte, _) => return Ok(Some(Token::Sign(byte))),
             }
+        }
+    }
+
+    /// A token of SQL Server or Oracle. Every end of a statement becomes a semicolon.
+    fn script_token(&mut self, first: u8, starts_line: bool) -> Result<Token> {
+        let is_sql_server = self.dialect == Dialect::SqlServer;
+        let token = match first {
+            b'[' if is_sql_server => return self.quoted(b']'),
+            _ if first != b'+' && is_of_word(first) => self.word(first)?,
+            _ => Token::Sign(first),
+        };
+        if self.peek()? == Some(b'\'') {
+            if token.is("n") {
+                self.next()?;
+                return self.text(false);
+            }
+            if token.is("q") || token.is("nq") {
+                self.next()?;
+                return self.delimited_text();
+            }
+        }
+        if !starts_line {
+            return Ok(token);
+        }
+        let is_separator = match is_sql_server {
+            true => token.is("go"),
+            false => token == Token::Sign(b'/'),
+        };
+        if is_separator && matches!(self.peek_in_line()?, None | Some(b'\n')) {
+            self.is_batch_end = true;
+            return Ok(Token::Sign(b';'));
+        }
+        // Transact-SQL needs no terminator between statements.
+        if is_sql_server && ["insert", "set", "print"].iter().any(|word| token.is(word)) {
+            self.pending = Some(token);
+            return Ok(Token::Sign(b';'));
+        }
+        Ok(token)
+    }
+
+    /// Oracle's `q'[…]'`, whose first quote is taken.
+    fn delimited_text(&mut self) -> Result<Token> {
+        let cut = || Problem::cut("within a text");
+        let end = match self.next()?.ok_or_else(cut)? {
+            b'[' => b']',
+            b'{' => b'}',
+            b'(' => b')',
+            b'<' => b'>',
+            other => other,
+        };
+        let mut text = Vec::new();
+        loop {
+            if !self.until(&[end], self.keeps.then_some(&mut text))? {
+                return Err(cut());
+            }
+            self.next()?;
+            if self.peek()? == Some(b'\'') {
+                self.next()?;
+                return self.charset.decode(text).map(Token::Text);
+            }
+            text.extend(self.keeps.then_some(end));
         }
     }
 
@@ -213,9 +299,13 @@ impl<R: Read> Scanner<R> {
             }
         }
         let text = String::from_utf8_lossy(&text).to_lowercase();
-        if let Some((_, names)) = text.split_once("set names ") {
-            let name = names.split(|c: char| !c.is_alphanumeric()).next();
-            self.set_encoding(name.unwrap_or_default());
+        let is_executable = text.starts_with("*!") || text.starts_with("*m!");
+        if let Some((_, names)) = text.split_once("set names ").filter(|_| is_executable) {
+            let name = names
+                .trim_start_matches(['\'', '"'])
+                .split(|c: char| !c.is_alphanumeric())
+                .next();
+            self.charset.declare(name.unwrap_or_default())?;
         }
         Ok(())
     }
@@ -236,37 +326,13 @@ impl<R: Read> Scanner<R> {
         }
     }
 
-    /// Takes the name that PostgreSQL or MySQL has for an encoding.
-    pub fn set_encoding(&mut self, name: &str) {
-        let name = name.to_lowercase().replace(['-', '_'], "");
-        self.charset.clone_from(&name);
-        let label = match name.as_str() {
-            "latin1" | "win1252" | "sqlascii" => "windows-1252",
-            "latin2" => "iso-8859-2",
-            "latin5" => "iso-8859-9",
-            "latin9" => "iso-8859-15",
-            "win1250" | "cp1250" => "windows-1250",
-            "win1251" | "cp1251" | "win" => "windows-1251",
-            "koi8r" | "koi8" => "koi8-r",
-            "gbk" | "gb2312" => "gbk",
-            "sjis" | "cp932" => "shift_jis",
-            "eucjp" | "ujis" => "euc-jp",
-            _ => "utf-8",
-        };
-        // Nothing is known of a database in SQL_ASCII, and most clients write UTF-8.
-        self.encoding = match name.as_str() {
-            "sqlascii" => UTF_8,
-            _ => Encoding::for_label(label.as_bytes()).unwrap_or(UTF_8),
-        };
-    }
-
     /// A text whose first quote is taken. Two quotes stand for one.
     fn text(&mut self, has_escapes: bool) -> Result<Token> {
         let ends: &[u8] = if has_escapes { b"'\\" } else { b"'" };
         let mut text = Vec::new();
         loop {
             let out = self.keeps.then_some(&mut text);
-            if !self.until(ends, out)? {
+            if !self.until_character(ends, out)? {
                 return Err(Problem::cut("within a text"));
             }
             let byte = match self.next()? {
@@ -278,7 +344,7 @@ impl<R: Read> Scanner<R> {
                     self.next()?;
                     b'\''
                 }
-                _ => return Ok(Token::Text(self.decode(text))),
+                _ => return self.charset.decode(text).map(Token::Text),
             };
             if self.keeps {
                 text.push(byte);
@@ -294,7 +360,7 @@ impl<R: Read> Scanner<R> {
             }
             self.next()?;
             if self.peek()? != Some(quote) {
-                return Ok(Token::Name(self.decode(name)));
+                return Ok(Token::Name(lossy(name)));
             }
             self.next()?;
             name.push(quote);
@@ -328,12 +394,20 @@ impl<R: Read> Scanner<R> {
 
     fn word(&mut self, first: u8) -> Result<Token> {
         let mut word = vec![first];
-        while let Some(byte) = self.peek()?.filter(|byte| is_of_word(*byte)) {
+        let is_script = self.dialect.is_script();
+        let continues = |byte: &u8| is_of_word(*byte) && !(is_script && *byte == b'+');
+        while let Some(byte) = self.peek()?.filter(continues) {
             word.push(byte);
             self.next()?;
         }
-        Ok(Token::Word(self.decode(word)))
+        Ok(Token::Word(lossy(word)))
     }
+}
+
+/// Keywords and Openfire's identifiers are ASCII, so the encoding of the others does not matter.
+fn lossy(bytes: Vec<u8>) -> String {
+    String::from_utf8(bytes)
+        .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned())
 }
 
 fn is_of_word(byte: u8) -> bool {

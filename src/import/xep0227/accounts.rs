@@ -6,7 +6,7 @@ use std::path::Path;
 use super::nodes::{self, Nodes};
 use super::own::Own;
 use super::second::{Second, To};
-use super::{Take, archived, read, stamp, time, vcard4};
+use super::{Take, archived, offline, read, time, vcard4};
 use crate::actions::export::{JSON, PERSON};
 use crate::actions::import::check;
 use crate::actions::import::line::{Account, Blocks, Contact, Line, Roster, Seen};
@@ -48,12 +48,15 @@ pub struct Accounts {
     suspicious: usize,
     /// Whether contacts without a group have an empty one, which only that plugin does.
     is_of_plugin: bool,
+    /// See [`offline::export_time`].
+    exported: Timestamp,
 }
 
 impl Accounts {
     pub fn read(path: &Path, options: Options, wrap: Wrap) -> Result<Self> {
         let mut accounts = Self {
             options,
+            exported: offline::export_time(path)?,
             ..Self::default()
         };
         read(path, wrap, &mut accounts)?;
@@ -170,7 +173,8 @@ impl Accounts {
                 of_rooms: &mut of_rooms,
                 kept: &mut kept,
             };
-            let mut second = Second::new(domain, &parts, (&places, &self.vcards), to);
+            let mut second =
+                Second::new(domain, &parts, (&places, &self.vcards), self.exported, to);
             read(path, wrap, &mut second)?;
         }
         belongings.give(&mut take)?;
@@ -333,6 +337,17 @@ impl Accounts {
     }
 }
 
+/// Parses what ejabberd before 21.12 writes after `scram:` in the `password` attribute:
+/// `[sha256,]stored key,server key,salt,iterations`.
+fn ejabberd_credential(text: &str) -> Option<Credential> {
+    let fields = text.strip_prefix("sha256,").unwrap_or(text);
+    let fields: Vec<&str> = fields.splitn(5, ',').collect();
+    let &[stored, server, salt, iterations] = fields.as_slice() else {
+        return None;
+    };
+    credential(salt, iterations.trim().parse().ok()?, stored, server)
+}
+
 impl Take for Accounts {
     fn host(&mut self, name: &str) -> Result<()> {
         let domain =
@@ -368,12 +383,17 @@ impl Take for Accounts {
         let password = user
             .attr("password")
             .filter(|password| !password.is_empty());
+        let scram = password.and_then(|password| password.strip_prefix("scram:"));
+        let password = password.filter(|_| scram.is_none());
         self.suspicious += usize::from(password == Some(&*account.username));
         let person = self.people.entry(name).or_insert(Person {
             account,
             password: None,
         });
         person.password = password.map(Secret::new).or_else(|| person.password.take());
+        if let Some(keys) = scram.and_then(ejabberd_credential) {
+            person.account.credentials = vec![keys];
+        }
         Ok(())
     }
 
@@ -388,7 +408,13 @@ impl Take for Accounts {
                 self.message(owner, &part, at, "messages of the past, some of them twice");
             }
             ("offline-messages", ..) if self.options.parts.has(Part::Messages) => {
-                self.message(owner, &part, stamp(&part), "messages that wait");
+                let (sent, is_message) = (offline::sent(&part), part.is("message", ns::CLIENT));
+                if is_message && sent.is_none() {
+                    let why = "the time of offline messages without <delay>: they are imported with the modification time of the export";
+                    self.report.lose(owner, why);
+                }
+                let at = is_message.then_some(sent.unwrap_or(self.exported));
+                self.message(owner, &part, at, "messages that wait");
             }
             // Nodes of somebody without an account stay behind with him.
             ("items", ..) | (_, "pubsub", _) if self.person(owner).is_none() => {}

@@ -6,6 +6,7 @@
 
 mod accounts;
 mod nodes;
+mod offline;
 mod own;
 mod second;
 mod vcard4;

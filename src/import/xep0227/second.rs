@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::nodes::{self, Places};
-use super::{Take, archived, own, stamp, vcard4};
+use super::{Take, archived, offline, own, vcard4};
 use crate::actions::export::JSON;
 use crate::actions::import::check;
 use crate::actions::import::line::{Document, Line, Message};
@@ -23,6 +23,10 @@ pub struct Second<'t> {
     vcards: &'t BTreeMap<Localpart, bool>,
     /// Things that came already, since some exports repeat them.
     known: BTreeSet<String>,
+    /// The time for offline messages that have none.
+    exported: Timestamp,
+    /// How many of those there were, which keeps them in their order.
+    undated: i64,
     to: To<'t>,
 }
 
@@ -39,6 +43,7 @@ impl<'t> Second<'t> {
         domain: &'t Domain,
         parts: &'t Parts,
         (places, vcards): (&'t Places, &'t BTreeMap<Localpart, bool>),
+        exported: Timestamp,
         to: To<'t>,
     ) -> Self {
         Self {
@@ -47,24 +52,33 @@ impl<'t> Second<'t> {
             places,
             vcards,
             known: BTreeSet::new(),
+            exported,
+            undated: 0,
             to,
         }
     }
 
-    fn message(&mut self, stanza: &Element, at: Timestamp, waits: bool) -> Result<()> {
-        let from = stanza.attr("from").unwrap_or(self.domain.as_str());
-        let Some(to) = stanza.attr("to") else {
-            return Ok(());
-        };
-        let message = Message {
+    fn message(&self, stanza: &Element, to: &str, at: Timestamp, waits: bool) -> Message {
+        Message {
             at,
-            from: from.to_owned(),
+            from: stanza
+                .attr("from")
+                .unwrap_or(self.domain.as_str())
+                .to_owned(),
             to: to.to_owned(),
             stanza: stanza.to_string(),
             waits,
             said_by: None,
-        };
-        self.keep(message, stanza, true)
+        }
+    }
+
+    fn offline(&mut self, owner: &str, stanza: &Element) -> Result<()> {
+        let account = format!("{owner}@{}", self.domain);
+        let (to, sent) = (stanza.attr("to").unwrap_or(&account), offline::sent(stanza));
+        let message = self.message(stanza, to, sent.unwrap_or(self.exported), true);
+        self.undated += i64::from(sent.is_none());
+        // Without a time, equal messages are not known to be copies of each other.
+        self.keep(message, stanza, sent.is_some())
     }
 
     fn keep(&mut self, message: Message, stanza: &Element, is_copied: bool) -> Result<()> {
@@ -75,7 +89,7 @@ impl<'t> Second<'t> {
         let id = stanza.attr("id").unwrap_or_default();
         let at = message.at.0;
         let kept = Kept::new(message, &[&body.unwrap_or_default(), id], is_copied);
-        Ok(self.to.kept.push((at, 0), &kept)?)
+        Ok(self.to.kept.push((at, self.undated), &kept)?)
     }
 
     fn document(
@@ -146,10 +160,12 @@ impl Take for Second<'_> {
     fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()> {
         match (place.name(), part.name(), part.namespace()) {
             ("offline-messages", "message", _) if self.parts.has(Part::Messages) => {
-                stamp(&part).map_or(Ok(()), |at| self.message(&part, at, true))
+                self.offline(owner, &part)
             }
             ("archive", ..) if self.parts.has(Part::History) => match archived(&part) {
-                Some((message, at)) => self.message(message, at, false),
+                Some((stanza, at)) => stanza.attr("to").map_or(Ok(()), |to| {
+                    self.keep(self.message(stanza, to, at, false), stanza, true)
+                }),
                 None => Ok(()),
             },
             ("items", "item", ns::PUBSUB) => {
