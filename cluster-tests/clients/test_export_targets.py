@@ -60,11 +60,11 @@ def running(command, directory, environment=None):
             command, cwd=directory, env={**os.environ, **(environment or {})}, stdin=subprocess.DEVNULL, stdout=output, stderr=output
         )
     try:
-        yield log.read_text
+        yield lambda: log.read_text(errors="replace")
     finally:
         process.kill()
         process.wait()
-        print(log.read_text())
+        print(log.read_text(errors="replace"))
 
 
 def is_listening(port):
@@ -141,7 +141,9 @@ def test_everyone_logs_in_to_prosody(source, tmp_path):
     (tmp_path / "migrator").chmod(0o700)
     documented = re.search(r"```lua\n(.*?)```", MANUAL.read_text("utf-8"), re.DOTALL)[1]
     (tmp_path / "migrator.cfg.lua").write_text(documented.replace("example.org", DOMAIN).replace("/var/lib/prosody", str(data)))
-    subprocess.run([tmp_path / "migrator", f"--config={tmp_path}/migrator.cfg.lua"], check=True, timeout=120)
+    command = [tmp_path / "migrator", "--keep-going", f"--config={tmp_path}/migrator.cfg.lua"]
+    log = subprocess.check_output(command, encoding="utf-8", timeout=120)
+    assert "Error migrating data for user" not in log, log
     (port,) = free_ports(1)
     (tmp_path / "prosody.cfg.lua").write_text(
         f'data_path = "{data}"\nrun_as_root = true\ninterfaces = {{ "127.0.0.1" }}\nc2s_ports = {{ {port} }}\n'

@@ -14,7 +14,7 @@ use quick_xml::writer::Writer;
 use crate::actions::export::SERVER;
 
 const FOOTER: &str = "</host></server-data>\n";
-/// `prosody-migrator` aborts at a file that has no archive.
+/// `prosody-migrator` reports an error for a file that has no archive.
 const EMPTY_ARCHIVE: &str = "<archive xmlns='urn:xmpp:pie:0#mam'/>";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -72,11 +72,6 @@ impl<R: BufRead> Converter<R> {
         &mut self,
         mut create: impl FnMut(&str) -> io::Result<W>,
     ) -> io::Result<()> {
-        // The migrator first asks each store for the data of the host itself.
-        let mut out = create(&format!("{}.xml", self.domain))?;
-        self.header(&mut out)?;
-        write!(out, "<user>{EMPTY_ARCHIVE}</user>{FOOTER}")?;
-        out.flush()?;
         while let Some(name) = self.next_user()? {
             let mut out = create(&format!("{name}@{}.xml", self.domain))?;
             self.header(&mut out)?;
