@@ -219,3 +219,8 @@ def test_the_check_runs_without_a_login(node):
     environment = {**os.environ, "HEARTH_URL": node.url, "HEARTH_API_SECRET": SECRET}
     done = subprocess.run([os.environ["HEARTH_BIN"], "directory", "check"], env=environment, capture_output=True, check=False, text=True)
     assert done.returncode == 0 and "enable the ppolicy overlay" in done.stdout, done
+
+
+def test_channel_binding_is_announced_only_with_a_mechanism_that_uses_it(node):
+    assert "sasl-channel-binding" not in Device("ann").open(node).features
+    assert "sasl-channel-binding" in Device("admin").open(node).features

@@ -82,9 +82,13 @@ impl Offer {
         self.mechanisms.iter().map(|one| one.name())
     }
 
-    /// The names of what can be signed of the connection.
+    /// The channel binding types to announce. None without a `-PLUS` mechanism, since XEP-0440 has
+    /// clients abort on that combination.
     pub fn bindings(&self) -> impl Iterator<Item = &'static str> {
-        self.bindings.iter().map(|one| one.kind.name())
+        let mut scram = self.mechanisms.iter().filter_map(|one| one.scram());
+        let has_plus = scram.any(|(_, binds)| binds);
+        let bindings = self.bindings.iter().filter(move |_| has_plus);
+        bindings.map(|one| one.kind.name())
     }
 
     pub(super) fn mechanism(&self, name: &str) -> Option<Mechanism> {
