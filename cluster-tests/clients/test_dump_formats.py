@@ -182,7 +182,7 @@ def xep0227(users):
 
 
 @pytest.mark.parametrize(("digest", "prefix", "works"), [("sha1", "", True), ("sha256", "sha256,", True), ("sha512", "sha512,", False)])
-def test_scram_keys_of_old_ejabberd_are_not_a_password(target, load, digest, prefix, works):
+def test_scram_keys_of_old_ejabberd_are_not_a_password(target, load, tmp_path, digest, prefix, works):
     user, salt = next(USERNAMES), b"0123456789abcdef"
     salted = hashlib.pbkdf2_hmac(digest, b"secret", salt, 4096)
     stored = hashlib.new(digest, hmac.digest(salted, b"Client Key", digest)).digest()
@@ -192,14 +192,15 @@ def test_scram_keys_of_old_ejabberd_are_not_a_password(target, load, digest, pre
     assert status == 0, output
     assert logs_in(target, user, "secret") == works
     assert not logs_in(target, user, attribute)
-    assert works or user in output
+    assert works or user in hearth("--check", tmp_path / "dump")[1]
 
 
-def test_offline_messages_without_a_delay_are_delivered_in_order(target, load):
+def test_offline_messages_without_a_delay_are_delivered_in_order(target, load, tmp_path):
     user, bodies = next(USERNAMES), ["one", "yes", "yes", "four"]
     messages = "".join(f"<message xmlns='jabber:client' from='bob@{DOMAIN}/pc' type='chat'><body>{body}</body></message>" for body in bodies)
     status, output = load(xep0227(f"<user name='{user}' password='secret'><offline-messages>{messages}</offline-messages></user>"))
-    assert status == 0 and "without <delay>" in output, output
+    assert status == 0, output
+    assert "without <delay>" in hearth("--check", tmp_path / "dump")[1]
     client = Raw(target).start_tls().login(user).send("<presence/>")
     for body in bodies:
         assert f"<body>{body}</body>" in client.expect("message")
