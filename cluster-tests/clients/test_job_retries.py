@@ -49,7 +49,7 @@ def test_an_interrupted_upload_can_be_retried(node):
 
 
 def test_an_upload_resumes_after_a_crash_only_with_the_same_lines(node):
-    lines = [{**line, "body": {**line["body"], "description": "x" * 900}} for line in new_groups(2000)]
+    lines = [{**line, "body": {**line["body"], "description": "x" * 250}} for line in new_groups(5000)]
     with upload_partly(node, lines):
         eventually(lambda: any(job["total"] for job in jobs(node)), "the first lines to be stored")
         node.process.kill()
@@ -60,7 +60,7 @@ def test_an_upload_resumes_after_a_crash_only_with_the_same_lines(node):
         assert submit(node, other, headers=KEY).status_code == 422
     again = submit(node, lines, headers=KEY)
     assert failures(node, again) == {}
-    assert (again.json()["id"], len(group_names(node))) == (job["id"], 2000)
+    assert (again.json()["id"], len(group_names(node))) == (job["id"], 5000)
 
 
 def test_other_lines_under_a_used_key_are_refused(node):

@@ -87,10 +87,10 @@ def test_every_list_ends_at_limit_1_with_the_items_of_the_whole_list(filled):
         for template, methods in get(node, f"{base}/openapi.json").json()["paths"].items():
             if not any(one.get("name") == "filter" for one in methods.get("get", {}).get("parameters", [])):
                 continue
-            path = base + re.sub(r"\{(\w+)\}", lambda found: names[found[1]], template)
+            path = base + re.sub(r"\{(\w+)\}", lambda found: names[found[1]], template.removeprefix("/restapi/v1"))
             whole = items(get(node, f"{path}?after="))
             paged = walk(node, f"{path}?after=&limit=1", len(whole))
-            counts[template] = len(paged)
+            counts[template.removeprefix("/restapi/v1")] = len(paged)
             assert len(paged) == len(whole), path
             # These lists have live values, such as the time of a node.
             if not re.search("nodes$|sessions|webhooks", template):
