@@ -389,7 +389,10 @@ fn import() -> impl Strategy<Value = audit::Command> {
 
 /// Jobs have the log index of their beginning as their number.
 fn job() -> impl Strategy<Value = jobs::Command> {
-    let line = (user(), 1..4_u64).prop_map(|(command, number)| jobs::Line {
+    let user = user().prop_filter("lines are in format 2", |command| {
+        encoding::encode(2, command).is_ok()
+    });
+    let line = (user, 1..4_u64).prop_map(|(command, number)| jobs::Line {
         number,
         requests: Ok(vec![jobs::Request {
             command: Command::Users(command),
