@@ -19,6 +19,8 @@ MEANT: list[tuple[int, str, str, str, str]] = [
     (2, "archive of tea", r" to='[^']*'(?= type='groupchat')", "", "a room's archive has messages as the room got them, for nobody in particular"),
     (2, "finds", r"(?<=</x>)<stanza-id [^>]*></stanza-id>(?=<delay)", "", "an invitation is in no archive, so it has no place there"),
     (2, "configuration", r"(from='tea(\w+)@.*?)(<field label='Admins'.*?)?(?=</x></query></iq>)", r"\1<field label='Admins' type='jid-multi' var='muc#roomconfig_roomadmins'><value>cid\2@example.org</value></field><field label='Owners' type='jid-multi' var='muc#roomconfig_roomowners'><value>ann\2@example.org</value></field>", "the form of a room also has its people"),
+    (3, "configuration", "roomconfig_enablelogging", "roomconfig_enablearchiving", "enablelogging means public logging, which Monal turns off; it is still accepted"),
+    (3, "enters", "<status code='170'></status>", "", "status 170 announces public logging, and an archive is not public"),
 ]
 """Intended differences: the format whose release introduced it, the questions it applies to, the text in the old answer, its
 replacement, and the reason. The three in the middle are regular expressions for `re.sub`."""
