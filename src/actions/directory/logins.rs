@@ -21,7 +21,7 @@ use crate::state::{Command, State};
 use crate::telemetry::metrics::Bound;
 
 /// The longest time for one answer of all servers together.
-const PATIENCE: Duration = Duration::from_secs(15);
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a directory that did not answer is left alone.
 const REST: Duration = Duration::from_secs(5);
 const HOUR: Duration = Duration::from_secs(3600);
@@ -135,7 +135,7 @@ impl Service {
     ) -> Result<Attempt, Trouble> {
         let servers = self.directory.failover_order(settings);
         // A silent server must leave time for the others.
-        let share = PATIENCE / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
+        let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
         let mut outcome = Err(no_servers());
         for server in servers {
             let attempt = timeout(
