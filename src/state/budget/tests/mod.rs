@@ -1,17 +1,12 @@
-//! Commands of every kind and size against a large state: what the budget admits must stay within it when
-//! it is applied, and the state must still snapshot.
+//! The budget, tried on a large state.
 #![allow(clippy::unwrap_used)]
 
-mod commands;
+mod maximal;
 
 use std::sync::Arc;
 
-use proptest::prelude::*;
-use proptest::strategy::ValueTree;
-use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
 use uuid::Uuid;
 
-use self::commands::{sized, sized_lists};
 use super::{Budget, Cost, Resource as Exceeded, affordable_messages};
 use crate::base::jid::{BareJid, Domain, Jid, Resource};
 use crate::state::affiliations::Affiliation;
@@ -207,97 +202,12 @@ fn message(number: u64, to_room: bool, text: &str) -> messages::NewMessage {
     }
 }
 
-/// The bytes that the events of an entry put on sockets, without their markup.
-fn sent_bytes(applied: &Applied, state: &State) -> usize {
-    let of_event = |event: &Event| match event {
-        Event::Message(sent) => {
-            sent.message.stanza.len() * (sent.recipients.len() + sent.copied.len())
-        }
-        Event::Room {
-            room, event, cause, ..
-        } => {
-            let reason = cause.reason.as_ref().map_or(0, |reason| reason.len());
-            match event {
-                RoomEvent::Message { stanza, .. } => stanza.len() * room.occupant_count(),
-                RoomEvent::Changed(_) | RoomEvent::Left(..) => reason * room.occupant_count(),
-                RoomEvent::Destroyed(occupants) => reason * occupants.len(),
-                _ => reason,
-            }
-        }
-        Event::PubSub(notice) => match &notice.news {
-            pubsub::News::Published(Some((_, payload))) => {
-                payload.len() * notice.node.subscribers().min(state.sessions.len())
-            }
-            _ => 0,
-        },
-        Event::Broadcast { text, .. } => text.len() * state.sessions.len(),
-        _ => 0,
-    };
-    applied.events.iter().map(of_event).sum()
-}
-
 fn assert_snapshots(state: &State) {
     let mut restored = State::default();
     for (collection, record) in state.records() {
         restored.restore(collection, &record).unwrap();
     }
     assert_eq!(restored.checksum(), state.checksum());
-}
-
-/// `HEARTH_BUDGET_SEED` tries other sizes and commands.
-#[test]
-fn what_the_budget_admits_stays_within_it_and_can_be_snapshotted() {
-    let seed: u8 = std::env::var("HEARTH_BUDGET_SEED").map_or(0, |seed| seed.parse().unwrap());
-    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
-    let mut runner = TestRunner::new_with_rng(arbitrary::config(1), rng);
-    let mut crowd = Crowd::new();
-    // The most elements and bytes that one stanza can have, and sizes of every magnitude below.
-    let corners = [(8192, 256 << 10), (8192, 1), (1, 256 << 10)];
-    let size = (0..13_u32, 0..18_u32).prop_map(|(count, text)| (1 << count, 1 << text));
-    let others = prop::collection::vec(size, 12)
-        .new_tree(&mut runner)
-        .unwrap();
-    let sizes = (0..).zip(corners.into_iter().chain(others.current()));
-    let mut commands: Vec<Command> = sizes
-        .flat_map(|(round, (count, text))| {
-            let text = "'".repeat(text);
-            let lists = sized_lists(crowd.serial, count, &text);
-            [sized(round, crowd.serial, count, &text), lists].concat()
-        })
-        .collect();
-    let every_kind = prop::collection::vec(arbitrary::any_command(), 1000);
-    commands.extend(every_kind.new_tree(&mut runner).unwrap().current());
-
-    let (mut admitted, mut rejected) = (0, 0);
-    for command in commands {
-        let cost = crowd.cost(&command);
-        if Budget::CLIENT.check(cost).is_err() {
-            rejected += 1;
-            continue;
-        }
-        admitted += 1;
-        let what = format!("seed {seed}, {cost:?}: {:.200}", format!("{command:?}"));
-        let entry = LogEntry::from(arbitrary::command(command.clone()));
-        assert!(
-            entry.encode().unwrap().len() <= cost.entry_bytes + 16,
-            "{what}"
-        );
-        let applied = crowd.world.apply(command);
-        let stored: usize = applied.ledger.iter().map(|put| put.value.len()).sum();
-        let Budget(max) = Budget::CLIENT;
-        assert!(stored <= max.stored_bytes, "stored {stored}; {what}");
-        // Small commands write a few entries that the estimate ignores, such as those of the feed.
-        assert!(
-            stored <= cost.stored_bytes + (64 << 10),
-            "stored {stored}; {what}"
-        );
-        let sent = sent_bytes(&applied, &crowd.world.state);
-        assert!(sent <= cost.sent_bytes + 1024, "sent {sent}; {what}");
-        let outputs = applied.events.len() + applied.ledger.len();
-        assert!(outputs <= cost.work + 50, "{outputs} outputs; {what}");
-    }
-    assert!(admitted > 1000 && rejected > 20, "{admitted}, {rejected}");
-    assert_snapshots(&crowd.world.state);
 }
 
 #[test]
@@ -437,7 +347,9 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
         }]),
     };
     let lines: Vec<_> = (1..=5).map(line).collect();
-    let job = begin_job(&mut world);
+    let Ok(Reply::Number(job)) = world.apply(begin_job()).outcome else {
+        unreachable!()
+    };
     let piece = jobs::Piece {
         count: 5,
         lines: encoding::record(&lines).into(),
@@ -459,14 +371,10 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
     assert_eq!(progress, [(2, 0), (4, 0), (5, 0)]);
 }
 
-fn begin_job(world: &mut World) -> u64 {
-    let begin = jobs::Command::Begin(jobs::Beginning {
+fn begin_job() -> Command {
+    Command::from(jobs::Command::Begin(jobs::Beginning {
         by: "admin".into(),
         authority: crate::state::Authority::Full,
         stops_at_failure: false,
-    });
-    match world.apply(begin).outcome {
-        Ok(Reply::Number(job)) => job,
-        other => unreachable!("{other:?}"),
-    }
+    }))
 }

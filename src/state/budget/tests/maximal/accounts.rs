@@ -1,0 +1,273 @@
+//! Sized commands for users and what they keep: groups, rosters, block lists, vCards and private XML.
+
+use super::*;
+use crate::base::clock::Timestamp;
+use crate::base::secrets::Verifier;
+use crate::state::rights::Rights;
+use crate::state::vcards;
+
+pub(super) fn setup(input: Input) -> Vec<Command> {
+    let blocked = (ONLINE..ONLINE + input.count).map(client).collect();
+    vec![
+        replace_roster("u0", input),
+        users::Command::Renew(directory_users("synced", input)).into(),
+        groups::Command::Renew(input.list(|number| directory_group(number, input, 1))).into(),
+        Command::from(blocks::Command::Block {
+            username: name("u3"),
+            jids: blocked,
+        }),
+    ]
+}
+
+pub(super) fn builders() -> Vec<Builder> {
+    [user_builders(), group_builders(), data_builders()].concat()
+}
+
+fn numbered(prefix: &str, number: usize) -> crate::base::jid::Localpart {
+    name(&format!("{prefix}{number}"))
+}
+
+fn profile(input: Input) -> users::Changes {
+    users::Changes {
+        name: Some(Some(input.share())),
+        email: Some(Some(input.share())),
+        properties: Some(input.list(|number| (number.to_string(), input.share()))),
+        ..users::Changes::default()
+    }
+}
+
+fn directory_users(prefix: &str, input: Input) -> users::Renewal {
+    let person = |number| users::Person {
+        username: numbered(prefix, number),
+        name: Some(input.share()),
+        email: None,
+        entry: users::Entry {
+            dn: format!("uid={prefix}{number}").into(),
+            password: "1".into(),
+            ..users::Entry::default()
+        },
+        vcard: None,
+    };
+    users::Renewal {
+        people: input.list(person),
+        adopts: true,
+    }
+}
+
+fn user_builders() -> Vec<Builder> {
+    vec![
+        |input| {
+            let new = |number| users::NewUser {
+                username: numbered("new", number),
+                given: format!("new{number}"),
+                name: Some(input.share()),
+                email: None,
+                verifier: Verifier::nobody(4096),
+                properties: Vec::new(),
+            };
+            users::Command::Create(input.list(new)).into()
+        },
+        |input| {
+            let (username, changes) = (name("u0"), profile(input));
+            users::Command::Update { username, changes }.into()
+        },
+        |input| {
+            Command::from(users::Command::Rename {
+                from: name("u0"),
+                to: name("renamed"),
+                given: "renamed".into(),
+                changes: profile(input),
+            })
+        },
+        |input| {
+            let user = users::User {
+                name: Some(input.share()),
+                email: None,
+                verifier: Verifier::nobody(4096),
+                created: Timestamp(5),
+                modified: Timestamp(6),
+                properties: Box::default(),
+                rights: None,
+                entry: None,
+            };
+            let accounts = input.list(|number| (numbered("u", number), user.clone()));
+            let replaces = true;
+            users::Command::Put(users::Transfer { accounts, replaces }).into()
+        },
+        |input| {
+            let (jid, rights) = (user(0), Some(rights(input)));
+            users::Command::Entrust(users::Trust { jid, rights }).into()
+        },
+        |input| users::Command::Renew(directory_users("u", input)).into(),
+        |input| users::Command::Miss(input.list(|number| numbered("synced", number))).into(),
+        |input| {
+            Command::from(users::Command::Remember(users::Verified {
+                username: name("synced0"),
+                password: input.text(),
+                verifier: None,
+                outdated: None,
+            }))
+        },
+    ]
+}
+
+pub(super) fn rights(input: Input) -> Rights {
+    Rights {
+        addresses: input.text(),
+        ..Rights::default()
+    }
+}
+
+fn group(input: Input) -> groups::Definition {
+    groups::Definition {
+        description: Some(input.text()),
+        shared: true,
+        members: Some(input.others().collect()),
+        ..groups::Definition::default()
+    }
+}
+
+fn group_names(input: Input) -> Vec<String> {
+    input.list(|number| format!("g{number}"))
+}
+
+fn directory_group(number: usize, input: Input, members: usize) -> groups::Renewed {
+    groups::Renewed {
+        name: format!("synced{number}").into(),
+        dn: format!("cn=synced{number}").into(),
+        description: Some(input.share()),
+        joined: input.others().take(members).collect(),
+        left: Vec::new(),
+        id: None,
+    }
+}
+
+fn group_builders() -> Vec<Builder> {
+    vec![
+        |input| {
+            let (name, definition) = ("new".into(), group(input));
+            groups::Command::Create { name, definition }.into()
+        },
+        |input| {
+            let (name, definition) = ("all".into(), group(input));
+            groups::Command::Update { name, definition }.into()
+        },
+        |_| groups::Command::Delete("all".into()).into(),
+        |input| {
+            let (jid, groups) = (user(6), group_names(input));
+            groups::Command::Join { jid, groups }.into()
+        },
+        |input| {
+            let (jid, groups) = (user(6), group_names(input));
+            groups::Command::JoinOnly { jid, groups }.into()
+        },
+        |input| {
+            let (jid, groups) = (user(6), input.list(|_| "all".to_owned()));
+            groups::Command::Leave { jid, groups }.into()
+        },
+        |input| groups::Command::Renew(input.list(|one| directory_group(one, input, 1))).into(),
+        |input| groups::Command::Renew(vec![directory_group(0, input, input.count)]).into(),
+        |input| groups::Command::Miss(input.list(|one| format!("synced{one}").into())).into(),
+    ]
+}
+
+fn roster_groups(input: Input) -> Vec<Box<str>> {
+    input.list(|number| number.to_string().into())
+}
+
+fn replace_roster(owner: &str, input: Input) -> Command {
+    let entry = rosters::Contact {
+        nickname: Some(input.share()),
+        subscription: rosters::Subscription::of(true, true),
+        ..rosters::Contact::default()
+    };
+    let roster = rosters::List {
+        owner: name(owner),
+        contacts: input.others().map(|one| (one, entry.clone())).collect(),
+        requests: vec![(user(COUNT_MAX + 1), input.share())],
+    };
+    rosters::Command::Replace(vec![roster]).into()
+}
+
+fn split(input: Input, node: &str) -> pubsub::Split {
+    pubsub::Split {
+        rest: Some(input.share()),
+        was: None,
+        revision: pubsub_nodes::revision(input, node),
+    }
+}
+
+fn data_builders() -> Vec<Builder> {
+    vec![
+        |input| replace_roster("u0", input),
+        |input| {
+            let entry = rosters::Contact {
+                nickname: Some(input.text()),
+                groups: roster_groups(input).into(),
+                ..rosters::Contact::default()
+            };
+            Command::from(rosters::Command::Add {
+                owner: user(0),
+                contact: user(ONLINE - 1),
+                entry,
+            })
+        },
+        |input| {
+            Command::from(rosters::Command::Update {
+                owner: user(0),
+                contact: user(1),
+                nickname: Some(input.text()),
+                groups: Some(roster_groups(input)),
+                subscription: rosters::Subscription::of(false, false),
+                replace: true,
+            })
+        },
+        |input| {
+            Command::from(rosters::Command::Set {
+                owner: user(0),
+                contact: user(1),
+                nickname: Some(input.text()),
+                groups: roster_groups(input),
+            })
+        },
+        |input| {
+            Command::from(rosters::Command::Send {
+                owner: user(3),
+                contact: user(4),
+                stanza: rosters::SubscriptionStanza::Subscribe,
+                children: Some(input.text()),
+            })
+        },
+        |input| {
+            let (username, jids) = (name("u0"), input.others().map(Jid::from).collect());
+            blocks::Command::Block { username, jids }.into()
+        },
+        |input| {
+            let jids = input.list(|number| client(ONLINE + number));
+            let username = name("u3");
+            blocks::Command::Unblock { username, jids }.into()
+        },
+        |input| {
+            let (username, vcard) = (name("u0"), input.text());
+            vcards::Command::Set { username, vcard }.into()
+        },
+        |input| {
+            let (username, vcard) = (name("u0"), split(input, pubsub::config::AVATAR_DATA));
+            vcards::Command::Split(vcards::SplitVcard { username, vcard }).into()
+        },
+        |input| {
+            Command::from(private::Command::Set {
+                username: name("u0"),
+                key: "notes urn:example".into(),
+                element: input.text(),
+            })
+        },
+        |input| {
+            Command::from(private::Command::Split(private::SplitElement {
+                username: name("u0"),
+                key: "storage:bookmarks storage".into(),
+                element: split(input, pubsub::config::BOOKMARKS),
+            }))
+        },
+    ]
+}

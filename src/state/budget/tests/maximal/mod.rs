@@ -1,0 +1,353 @@
+//! The largest command of every kind that the budget admits stays within its estimate when it is applied to
+//! a large state, and that state still snapshots.
+//!
+//! `HEARTH_BUDGET_SEED` tries other proportions of list length to text, and other random commands.
+
+mod accounts;
+mod chat;
+mod pubsub_nodes;
+mod system;
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use proptest::prelude::*;
+use proptest::strategy::ValueTree;
+use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
+use serde_json::{Value, json};
+
+use super::*;
+
+/// Both are beyond the budget, so that the budget or the state sets the limit.
+const COUNT_MAX: usize = 16 << 10;
+const TEXT_MAX: usize = 4 << 20;
+/// The search for the largest admitted size ends within 1/64 of these.
+const SEARCH_STEPS: usize = 64;
+/// The length of the lists that [`populated`] adds.
+const SETUP_COUNT: usize = 250;
+/// How many log entries build a [`Crowd`].
+const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
+
+/// Commands without a list or free text, which change one small record. Random commands cover them.
+const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::EndImport \
+    Blocks::UnblockAll Changes::Expire Cleanups::Continue Devices::End \
+    Jobs::Begin Jobs::Start Jobs::GoOn Jobs::Stop Jobs::Forget Keys::Rotate Keys::Delete Keys::Touch \
+    Lockouts::Unlock Logins::Begin Logins::Touch Logins::End Messages::Purge \
+    Nodes::Mark Nodes::Raise Nodes::BackedUp Properties::Appoint PubSub::Unsubscribe \
+    Rooms::Revoke Rooms::Expire Rooms::GiveUp Rosters::Remove \
+    Sessions::Open Sessions::Detach Sessions::Resume Sessions::Carbons Sessions::Replace \
+    Sessions::Replaced Sessions::Move Sessions::Lost \
+    Users::Strengthen Users::RenameEntry Vcards::Delete Webhooks::Rotate Webhooks::Delete";
+
+/// What a command is built from: lists of `count` items, and `text` bytes of text in all.
+#[derive(Clone, Copy, Debug)]
+struct Input {
+    count: usize,
+    text: usize,
+    /// Of the first user's session.
+    serial: u64,
+}
+
+type Builder = fn(Input) -> Command;
+
+impl Input {
+    /// Apostrophes grow most when they are escaped.
+    fn text<T: From<String>>(self) -> T {
+        "'".repeat(self.text).into()
+    }
+
+    /// One list item's share of the text.
+    fn share<T: From<String>>(self) -> T {
+        "'".repeat(self.text.div_ceil(self.count)).into()
+    }
+
+    fn list<T, L: FromIterator<T>>(self, item: impl FnMut(usize) -> T) -> L {
+        (0..self.count).map(item).collect()
+    }
+
+    /// Everybody but the first user, beginning with those who are online.
+    fn others(self) -> impl Iterator<Item = BareJid> {
+        static USERS: LazyLock<Vec<BareJid>> =
+            LazyLock::new(|| (1..=COUNT_MAX).map(user).collect());
+        USERS.iter().take(self.count).cloned()
+    }
+
+    fn scaled(self, numerator: usize, denominator: usize) -> Self {
+        Self {
+            count: (self.count * numerator).div_ceil(denominator),
+            text: (self.text * numerator).div_ceil(denominator),
+            ..self
+        }
+    }
+}
+
+fn builders() -> Vec<Builder> {
+    let areas = [
+        accounts::builders(),
+        chat::builders(),
+        pubsub_nodes::builders(),
+        system::builders(),
+    ];
+    areas.concat()
+}
+
+/// These have no estimate, because they must always be possible. The state's limits keep them within the budget.
+fn removals() -> Vec<Builder> {
+    fn order(input: Input) -> pubsub::Order {
+        let (address, by) = (node(), Some(actor(input.serial)));
+        pubsub::Order { address, by }
+    }
+    vec![
+        |_| users::Command::Delete(name("u0")).into(),
+        |_| crate::state::lockouts::Command::Lock(name("u0")).into(),
+        |input| pubsub::Command::Purge(order(input)).into(),
+        |input| pubsub::Command::Delete(order(input)).into(),
+        |Input { serial, .. }| {
+            let (jid, confirmed) = (client(0), 0);
+            Command::from(sessions::Command::Close {
+                jid,
+                serial,
+                confirmed,
+            })
+        },
+        |_| {
+            let (username, resource) = (name("u0"), None);
+            sessions::Command::Kick { username, resource }.into()
+        },
+        |_| {
+            let (node, incarnation) = (NODE, 1);
+            crate::state::nodes::Command::Down { node, incarnation }.into()
+        },
+        // A restart ends the sessions of the node's last run.
+        |_| {
+            Command::from(crate::state::nodes::Command::Up {
+                node: NODE,
+                host: "h".repeat(253),
+                address: None,
+            })
+        },
+    ]
+}
+
+/// A [`Crowd`] with something for every command to change.
+fn populated() -> Crowd {
+    let mut crowd = Crowd::new();
+    assert_eq!(crowd.world.state.index, CROWD_ENTRIES);
+    let input = Input {
+        count: SETUP_COUNT,
+        text: SETUP_COUNT,
+        serial: crowd.serial,
+    };
+    let areas = [
+        system::setup(),
+        accounts::setup(input),
+        chat::setup(input),
+        pubsub_nodes::setup(input),
+    ];
+    for command in areas.concat() {
+        let kind = kind(&command);
+        crowd.world.apply(command).outcome.expect(&kind);
+    }
+    crowd
+}
+
+/// Such as `Users::Create`.
+fn kind(command: &Command) -> String {
+    let text = format!("{command:?}");
+    let mut names = text.split(|c: char| !c.is_alphanumeric());
+    format!("{}::{}", names.next().unwrap(), names.next().unwrap())
+}
+
+/// Serde names all variants of an enum when it meets an unknown one.
+fn every_kind() -> BTreeSet<String> {
+    let variants = |unknown: Value| -> Vec<String> {
+        let error = serde_json::from_value::<Command>(unknown).unwrap_err();
+        let error = error.to_string();
+        let quoted = error.split('`').skip(3).step_by(2);
+        quoted.map(String::from).collect()
+    };
+    let kinds = |collection: String| {
+        let commands = variants(json!({ collection.as_str(): "?" })).into_iter();
+        commands.map(move |command| format!("{collection}::{command}"))
+    };
+    variants(json!("?")).into_iter().flat_map(kinds).collect()
+}
+
+fn seeded_runner() -> TestRunner {
+    let seed: u8 = std::env::var("HEARTH_BUDGET_SEED").map_or(0, |seed| seed.parse().unwrap());
+    println!("HEARTH_BUDGET_SEED={seed}");
+    let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
+    TestRunner::new_with_rng(arbitrary::config(1), rng)
+}
+
+/// The largest fraction of `input` whose command the budget admits.
+fn largest_admitted(crowd: &Crowd, build: Builder, input: Input) -> Input {
+    let admits = |input: &Input| Budget::CLIENT.check(crowd.cost(&build(*input))).is_ok();
+    if admits(&input) {
+        return input;
+    }
+    let steps: Vec<_> = (1..SEARCH_STEPS)
+        .map(|step| input.scaled(step, SEARCH_STEPS))
+        .collect();
+    match steps.partition_point(admits).checked_sub(1) {
+        Some(step) => steps[step],
+        None if input.count * input.text == 1 => input,
+        None => largest_admitted(crowd, build, steps[0]),
+    }
+}
+
+/// The bytes that the events of an entry put on sockets, without their markup.
+fn sent_bytes(applied: &Applied, state: &State) -> usize {
+    let of_event = |event: &Event| match event {
+        Event::Message(sent) => {
+            sent.message.stanza.len() * (sent.recipients.len() + sent.copied.len())
+        }
+        Event::Room {
+            room, event, cause, ..
+        } => {
+            let reason = cause.reason.as_ref().map_or(0, |reason| reason.len());
+            match event {
+                RoomEvent::Message { stanza, .. } => stanza.len() * room.occupant_count(),
+                RoomEvent::Changed(_) | RoomEvent::Left(..) => reason * room.occupant_count(),
+                RoomEvent::Destroyed(occupants) => reason * occupants.len(),
+                _ => reason,
+            }
+        }
+        Event::PubSub(notice) => match &notice.news {
+            pubsub::News::Published(Some((_, payload))) => {
+                payload.len() * notice.node.subscribers().min(state.sessions.len())
+            }
+            _ => 0,
+        },
+        Event::Broadcast { text, .. } => text.len() * state.sessions.len(),
+        _ => 0,
+    };
+    applied.events.iter().map(of_event).sum()
+}
+
+/// Applies the command, and says which part of `allowed` it exceeded.
+fn apply_within(world: &mut World, command: Command, allowed: Cost) -> (Applied, Vec<String>) {
+    let entry = LogEntry::from(arbitrary::command(command.clone()));
+    let applied = world.apply(command);
+    let stored = applied.ledger.iter().map(|put| put.value.len()).sum();
+    let sent = sent_bytes(&applied, &world.state);
+    let outputs = applied.events.len() + applied.ledger.len();
+    // Small commands write a few entries that the estimate ignores, such as those of the feed.
+    let storable = (allowed.stored_bytes + (64 << 10)).min(Budget::CLIENT.0.stored_bytes);
+    let used = [
+        (
+            "entry",
+            entry.encode().unwrap().len(),
+            allowed.entry_bytes + 16,
+        ),
+        ("stored", stored, storable),
+        ("sent", sent, allowed.sent_bytes + 1024),
+        ("outputs", outputs, allowed.work + 50),
+    ];
+    let exceeded = used.into_iter().filter(|(_, used, max)| used > max);
+    let exceeded = exceeded.map(|(what, used, max)| format!("{what} {used} > {max}"));
+    (applied, exceeded.collect())
+}
+
+/// Applies the largest command that both the budget and the state accept to a copy of the crowd.
+fn check_maximal(crowd: &Crowd, build: Builder, input: Input) -> Result<(), String> {
+    let mut input = largest_admitted(crowd, build, input);
+    loop {
+        let command = build(input);
+        let cost = crowd.cost(&command);
+        Budget::CLIENT
+            .check(cost)
+            .map_err(|over| over.to_string())?;
+        let state = crowd.world.state.clone();
+        let mut world = World { state };
+        let (applied, exceeded) = apply_within(&mut world, command, cost);
+        match applied.outcome {
+            _ if !exceeded.is_empty() => return Err(format!("{input:?}: {exceeded:?}")),
+            Ok(_) => {
+                assert_snapshots(&world.state);
+                return Ok(());
+            }
+            Err(refusal) if input.count * input.text == 1 => return Err(format!("{refusal:?}")),
+            Err(_) => input = input.scaled(1, 2),
+        }
+    }
+}
+
+#[test]
+fn every_kind_of_command_is_maximised_or_has_a_fixed_size() {
+    let input = Input {
+        count: 1,
+        text: 1,
+        serial: 1,
+    };
+    let built = [builders(), removals()].concat().into_iter();
+    let mut covered: BTreeSet<_> = built.map(|build| kind(&build(input))).collect();
+    covered.extend(FIXED_SIZE.split_whitespace().map(String::from));
+    let all = every_kind();
+    let differences: Vec<_> = all.symmetric_difference(&covered).collect();
+    assert!(differences.is_empty(), "{differences:?}");
+}
+
+#[test]
+fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
+    let crowd = populated();
+    let (mut runner, serial) = (seeded_runner(), crowd.serial);
+    let mut failures = Vec::new();
+    for build in builders() {
+        let mixed = (2..=COUNT_MAX, 2..=TEXT_MAX).new_tree(&mut runner).unwrap();
+        let sized = |(count, text)| Input {
+            count,
+            text,
+            serial,
+        };
+        let smallest = build(sized((1, 1)));
+        let has_list = build(sized((2, 1))) != smallest;
+        let has_text = build(sized((1, 2))) != smallest;
+        let shapes = [
+            ((COUNT_MAX, 1), has_list),
+            ((1, TEXT_MAX), has_text || !has_list),
+            (mixed.current(), has_list && has_text),
+        ];
+        for (shape, _) in shapes.into_iter().filter(|(_, applies)| *applies) {
+            if let Err(failure) = check_maximal(&crowd, build, sized(shape)) {
+                failures.push(format!("{}: {failure}", kind(&smallest)));
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{failures:#?}");
+}
+
+#[test]
+fn removing_something_large_stays_within_the_budget() {
+    let crowd = populated();
+    let input = Input {
+        count: 1,
+        text: 1,
+        serial: crowd.serial,
+    };
+    for build in removals() {
+        let (command, state) = (build(input), crowd.world.state.clone());
+        let (kind, mut world) = (kind(&command), World { state });
+        let (applied, exceeded) = apply_within(&mut world, command, Budget::CLIENT.0);
+        assert!(exceeded.is_empty(), "{kind}: {exceeded:?}");
+        applied.outcome.expect(&kind);
+        assert_snapshots(&world.state);
+    }
+}
+
+#[test]
+fn random_commands_stay_within_their_estimates_and_can_be_snapshotted() {
+    let mut crowd = Crowd::new();
+    let commands = prop::collection::vec(arbitrary::any_command(), 1000);
+    let mut admitted = 0;
+    for command in commands.new_tree(&mut seeded_runner()).unwrap().current() {
+        let (kind, cost) = (kind(&command), crowd.cost(&command));
+        if Budget::CLIENT.check(cost).is_ok() {
+            let (_, exceeded) = apply_within(&mut crowd.world, command, cost);
+            assert!(exceeded.is_empty(), "{kind}: {exceeded:?}");
+            admitted += 1;
+        }
+    }
+    assert!(admitted > 990, "{admitted}");
+    assert_snapshots(&crowd.world.state);
+}

@@ -1,0 +1,213 @@
+//! Sized commands for properties, chat services, API keys, webhooks, jobs, devices and files.
+
+use super::*;
+use crate::base::clock::Timestamp;
+use crate::base::position::{Life, Position};
+use crate::state::{Authority, devices, files, keys, properties, services, webhooks};
+
+/// A job and a webhook are named by the index of the entry that creates them.
+const JOB: u64 = CROWD_ENTRIES + 1;
+const WEBHOOK: u64 = CROWD_ENTRIES + 2;
+
+const SMALL: Input = Input {
+    count: 1,
+    text: 1,
+    serial: 0,
+};
+
+pub(super) fn setup() -> Vec<Command> {
+    vec![
+        begin_job(),
+        create_webhook(SMALL),
+        create_key("portal", SMALL),
+        set_property(SMALL),
+        upload(SMALL, 0),
+    ]
+}
+
+fn set_property(input: Input) -> Command {
+    let (key, value) = ("motd".into(), input.text());
+    properties::Command::Set { key, value }.into()
+}
+
+fn many_properties(input: Input) -> Vec<(String, String)> {
+    input.list(|number| (format!("key{number}"), input.share()))
+}
+
+fn service(input: Input) -> (Domain, services::MucService) {
+    let service = services::MucService {
+        name: "chat".into(),
+        description: Some(input.text()),
+        hidden: false,
+    };
+    (Domain::parse("chat.example.org").unwrap(), service)
+}
+
+fn create_key(name: &str, input: Input) -> Command {
+    Command::from(keys::Command::Create {
+        name: name.into(),
+        rights: accounts::rights(input),
+        secret: keys::Digest::of(name),
+        by: None,
+    })
+}
+
+fn position() -> Position {
+    Position {
+        life: Life::of(Uuid::nil()),
+        index: 1,
+        event: None,
+    }
+}
+
+fn webhook(input: Input) -> webhooks::Settings {
+    webhooks::Settings {
+        url: input.text(),
+        kinds: input.list(|_| crate::state::changes::Kind::Users),
+        authorization: Some(webhooks::Authorization(input.text())),
+    }
+}
+
+fn create_webhook(input: Input) -> Command {
+    Command::from(webhooks::Command::Create {
+        settings: webhook(input),
+        owner: webhooks::Owner {
+            name: "admin".into(),
+            authority: Authority::Full,
+            since: None,
+        },
+        key: webhooks::SigningKey([7; 32].into()),
+        position: position(),
+    })
+}
+
+fn upload(input: Input, id: u8) -> Command {
+    let file = files::File {
+        id: files::FileId([id; 16]),
+        owner: name("u0"),
+        name: input.text(),
+        kind: input.text(),
+        size: 1,
+        hash: files::FileHash([id; 32]),
+        uploaded: Timestamp(1),
+    };
+    let limits = files::Limits { total: 99, day: 99 };
+    files::Command::Add(files::Upload { file, limits }).into()
+}
+
+fn add_lines(input: Input) -> Command {
+    let line = |number| jobs::Line {
+        number: number as u64 + 1,
+        requests: Ok(vec![jobs::Request {
+            command: set_property(Input {
+                text: input.text.div_ceil(input.count),
+                ..input
+            }),
+            audit: None,
+            precondition: None,
+        }]),
+    };
+    let piece = |number| jobs::Piece {
+        count: 1,
+        lines: encoding::record(&vec![line(number)]).into(),
+    };
+    Command::from(jobs::Command::Add(jobs::Addition {
+        job: JOB,
+        before: 0,
+        pieces: input.list(piece),
+    }))
+}
+
+fn expect_errors(input: Input) -> Command {
+    let expected = jobs::ExpectedError {
+        refusal: Refusal::UserNotFound("nobody".into()),
+        error: jobs::Flaw {
+            status: 404,
+            exception: "UserNotFoundException".into(),
+            message: input.share(),
+            resource: None,
+        },
+    };
+    let errors = input.list(|number| (number as u64 + 1, expected.clone()));
+    jobs::Command::Expect(jobs::ExpectedErrors { job: JOB, errors }).into()
+}
+
+pub(super) fn builders() -> Vec<Builder> {
+    vec![
+        set_property,
+        |input| {
+            Command::from(properties::Command::Update {
+                key: "motd".into(),
+                value: input.text(),
+                registered: false,
+            })
+        },
+        |input| {
+            Command::from(properties::Command::Delete {
+                key: "motd".into(),
+                lenient: true,
+                refill: many_properties(input),
+            })
+        },
+        |input| properties::Command::Seed(many_properties(input)).into(),
+        |input| {
+            let (domain, service) = service(input);
+            services::Command::Create { domain, service }.into()
+        },
+        |input| {
+            let (domain, service) = service(input);
+            services::Command::Seed { domain, service }.into()
+        },
+        |input| create_key("new", input),
+        |input| {
+            Command::from(keys::Command::Update {
+                name: "portal".into(),
+                rights: accounts::rights(input),
+                by: None,
+            })
+        },
+        create_webhook,
+        |input| {
+            let (id, by) = (WEBHOOK, Authority::Full);
+            Command::from(webhooks::Command::Update {
+                named: webhooks::Named { id, by },
+                settings: webhook(input),
+                position: None,
+            })
+        },
+        |input| {
+            let failure = webhooks::Failure {
+                why: input.share(),
+                times: 1,
+                next: Timestamp(1),
+            };
+            let progress = |_| webhooks::Progress {
+                id: WEBHOOK,
+                tag: WEBHOOK,
+                standing: webhooks::Standing {
+                    failure: Some(failure.clone()),
+                    ..webhooks::Standing::at(position())
+                },
+            };
+            webhooks::Command::Advance(input.list(progress)).into()
+        },
+        add_lines,
+        expect_errors,
+        |input| {
+            let login = devices::DeviceLogin {
+                id: Uuid::from_u128(1),
+                software: Some(input.text()),
+                name: Some(input.text()),
+                shown: None,
+                given: None,
+            };
+            Command::from(devices::Command::LogIn(devices::Visit {
+                user: name("u0"),
+                login,
+                session: Some(input.serial),
+            }))
+        },
+        |input| upload(input, 1),
+        |input| files::Command::Remove(input.list(|number| number as u64)).into(),
+    ]
+}
