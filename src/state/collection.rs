@@ -80,6 +80,13 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         Vec::new()
     }
 
+    /// What the changes since [`Collection::track`] mean for items of the feed that are computed from
+    /// several collections. Used from format 3 on.
+    fn derived_effects(&self, cx: &Context) -> Vec<Effect> {
+        let _ = cx;
+        Vec::new()
+    }
+
     /// Does something to the collection, and notes what that has touched.
     fn noting(
         &mut self,
@@ -91,8 +98,15 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         }
         self.track();
         let result = change(self);
+        let effects = match cx.format >= 3 {
+            true => self.derived_effects(cx),
+            false => Vec::new(),
+        };
         let touched = self.touched(cx);
-        result.map(|output| Output { touched, ..output })
+        let mut output = result?;
+        output.effects.extend(effects);
+        output.touched.extend(touched);
+        Ok(output)
     }
 
     /// The whole contents, in an order that depends on nothing else.
@@ -172,7 +186,7 @@ pub struct Output {
     /// What the command has changed, from what to what. The audit log keeps it apart from the
     /// details.
     pub changes: Option<String>,
-    /// Filled by [`Collection::perform`], not by commands.
+    /// [`Collection::perform`] adds the stored items that have changed.
     pub touched: Vec<Touch>,
     /// Other commands that are carried out in the same entry.
     pub batch: Option<Box<Batch>>,

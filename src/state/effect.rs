@@ -13,7 +13,7 @@ use super::CollectionId::{
 };
 use super::Mark;
 use super::audit::NewEntry;
-use super::changes::Touched;
+use super::changes::{AffectedRosters, Touched};
 use super::devices::DeviceLogin;
 use super::jobs::Progress;
 use super::messages::{Message, Place};
@@ -204,6 +204,15 @@ pub enum Effect {
         user: Localpart,
         vcard: Arc<Split>,
     },
+    /// These names have accounts now, by creation or by a rename. From format 3 on.
+    UsersCreated(Arc<[Localpart]>),
+    /// From format 3 on.
+    FullNamesChanged(Arc<[Localpart]>),
+    /// These new accounts see the groups that are shared with everybody. That changes their
+    /// subscription in the rosters that already have them.
+    PublicGroupsSeen(Arc<[Localpart]>),
+    /// Shared groups have changed these rosters.
+    RostersAffected(AffectedRosters),
     /// Items have changed, and the feed gets its entry.
     Touched(Box<Touched>),
     /// Lines of a job were carried out in this entry.
@@ -246,7 +255,7 @@ impl Effect {
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
             Self::AvatarChanged { .. } | Self::VcardRenewed { .. } => &[Vcards],
             Self::MessageOffered(_) => &[Blocks],
-            Self::MessageSent(_) => &[Users],
+            Self::MessageSent(_) | Self::RostersAffected(_) => &[Users],
             Self::MessageArrived(_)
             | Self::PrivateMessageSent { .. }
             | Self::MessagesAccepted { .. }
@@ -256,6 +265,8 @@ impl Effect {
             | Self::MessagesCharged { .. }
             | Self::MessagesReceived { .. } => &[Messages],
             Self::Audited(_) => &[Audit],
+            Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
+            Self::PublicGroupsSeen(_) => &[Rosters],
             Self::Touched(_) => &[Changes],
             Self::JobWentOn(_) | Self::KeyDeleted(_) => &[Jobs],
         }

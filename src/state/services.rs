@@ -4,9 +4,9 @@
 
 use std::sync::Arc;
 
-use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::{Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
 use crate::base::jid::Domain;
@@ -67,7 +67,7 @@ pub fn domain_of(name: &str, server: &Domain) -> Option<Domain> {
 /// All chat services.
 #[derive(Clone, Debug, Default)]
 pub struct Services {
-    by_domain: OrdMap<Domain, Arc<MucService>>,
+    by_domain: TrackedMap<Domain, Arc<MucService>>,
 }
 
 impl Services {
@@ -124,10 +124,27 @@ impl Collection for Services {
                 hidden: false,
             };
             self.by_domain
-                .entry(service)
-                .or_insert_with(|| Arc::new(created()));
+                .get_or_insert_with(service, || Arc::new(created()));
         }
         Output::default()
+    }
+
+    fn track(&mut self) {
+        self.by_domain.track();
+    }
+
+    fn touched(&mut self, cx: &Context) -> Vec<Touch> {
+        let before = self.by_domain.tracked();
+        if cx.format < Kind::Services.first_format() {
+            return Vec::new();
+        }
+        let changed = self.by_domain.since(&before);
+        touches(
+            Kind::Services,
+            changed,
+            |_, service| service.name.clone(),
+            Some,
+        )
     }
 
     fn records(&self) -> Records<'_> {

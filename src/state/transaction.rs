@@ -7,7 +7,8 @@
 //! 5. Other collections follow its effects.
 //! 6. The audit log and the feed get their entries, and the outcome is remembered.
 //!
-//! For an entry that carries out lines of a job, 2 to 6 are repeated for each line.
+//! For an entry that carries out lines of a job, 2 to 6 are repeated for each line. Before format 3,
+//! the feed gets one merged entry for all lines.
 //!
 //! A [`Transaction`] names one [`Step`] after another and takes its result. Whoever holds the
 //! collections carries the steps out: [`super::State`] directly, the actors by messages.
@@ -65,6 +66,8 @@ pub struct Transaction {
     touches: Vec<Touch>,
     /// For the feed.
     origin: Origin,
+    /// How many touches of this entry the feed has already.
+    touches_written: usize,
     /// The lines of a job that follow.
     batch: Option<Box<Batch>>,
     /// How many events, effects and changes there were so far.
@@ -132,6 +135,7 @@ impl Transaction {
             audit,
             touches: Vec::new(),
             origin: Origin::default(),
+            touches_written: 0,
             batch: None,
             outputs: 0,
             ledger_bytes: 0,
@@ -147,7 +151,8 @@ impl Transaction {
                 .ask()
                 .or_else(|| self.execute())
                 .or_else(|| self.follow())
-                .or_else(|| self.write_audit());
+                .or_else(|| self.write_audit())
+                .or_else(|| (self.cx.format >= 3).then(|| self.write_changes())?);
             if step.is_some() {
                 return step;
             }
@@ -236,14 +241,20 @@ impl Transaction {
         Some(Step::follow(CollectionId::Audit, Effect::Audited(entry)))
     }
 
-    /// The last step. Most entries have touched nothing.
+    /// The last step of a request. Most requests have touched nothing.
     fn write_changes(&mut self) -> Option<Step> {
+        let origin = std::mem::take(&mut self.origin);
         if self.touches.is_empty() {
             return None;
         }
         let touches = merged(std::mem::take(&mut self.touches));
-        let origin = std::mem::take(&mut self.origin);
-        let touched = Box::new(Touched { origin, touches });
+        let before = u32::try_from(self.touches_written).unwrap_or(u32::MAX);
+        self.touches_written += touches.len();
+        let touched = Box::new(Touched {
+            origin,
+            before,
+            touches,
+        });
         Some(Step::follow(
             CollectionId::Changes,
             Effect::Touched(touched),

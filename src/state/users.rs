@@ -3,6 +3,7 @@
 mod accounts;
 mod assistants;
 mod directory;
+mod feed;
 #[cfg(test)]
 mod tests;
 
@@ -447,6 +448,7 @@ impl Collection for Users {
                 users.for_each(|username| self.promote(&username));
                 Output::default()
             }
+            Effect::RostersAffected(rosters) => rosters.into_output(|owner| self.contains(owner)),
             Effect::MessageSent(message)
                 if message.to.node().is_some_and(|name| self.contains(name)) =>
             {
@@ -458,6 +460,10 @@ impl Collection for Users {
 
     fn track(&mut self) {
         self.by_name.track();
+    }
+
+    fn derived_effects(&self, _: &Context) -> Vec<Effect> {
+        self.roster_effects()
     }
 
     fn touched(&mut self, _: &Context) -> Vec<Touch> {

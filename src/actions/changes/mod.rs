@@ -12,6 +12,8 @@ mod expiry;
 mod grounds;
 mod recent;
 #[cfg(test)]
+mod roster_tests;
+#[cfg(test)]
 mod tests;
 
 use std::ops::Range;

@@ -58,6 +58,7 @@ pub fn written(entries: u64) -> (Book, Changes) {
         };
         let touched = Touched {
             origin: Origin::default(),
+            before: 0,
             touches: ["ann", "bob", "cid"].map(touch).into(),
         };
         let output = changes.on_effect(&cx(number * 10), Effect::Touched(Box::new(touched)));

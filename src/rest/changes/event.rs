@@ -3,12 +3,12 @@
 use actix_web::http::StatusCode;
 use serde_json::{Value, json};
 
-use crate::actions::Caller;
 use crate::actions::changes::{Lost, News};
+use crate::actions::{Caller, ServiceError};
 use crate::base::position::{Life, Position};
 use crate::base::scopes::{Area, Scope};
+use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::path::Query;
 use crate::state::changes::{Deed, Entry, Kind, Touch};
 
 /// What a reader wants to know, and may know.
@@ -24,8 +24,10 @@ impl Filter {
     /// Without `types`, these are all that the caller may read.
     ///
     /// # Errors
-    /// 400 if there is no such type, 403 if the caller may not read it.
-    pub fn of(query: &Query, caller: &Caller) -> Result<Self> {
+    /// 400 if there is no such type, 403 if the caller may not read it, 503 if the cluster writes a
+    /// format without it.
+    pub fn of(call: &Call) -> Result<Self> {
+        let (query, caller) = (&call.query, &call.caller);
         let types = query.get("types").filter(|types| !types.is_empty());
         let kinds = types.map_or_else(|| Ok(Vec::new()), kinds)?;
         let is_missing = |scope: &Scope| !caller.has(*scope);
@@ -36,6 +38,15 @@ impl Filter {
                 message: message.into(),
                 ..ApiError::plain(StatusCode::FORBIDDEN, "")
             });
+        }
+        let format = call.service.local().nodes.format();
+        if let Some(kind) = kinds.iter().find(|kind| kind.first_format() > format) {
+            let why = format!(
+                "The feed has {} events from storage format {} on, which is written once all nodes run a release that knows it",
+                kind.name(),
+                kind.first_format()
+            );
+            return Err(ServiceError::NotNow(why).into());
         }
         Ok(Self::now(&kinds, caller))
     }
@@ -80,13 +91,18 @@ impl Filter {
             Deed::Created => "created",
             Deed::Updated => "updated",
             Deed::Deleted => "deleted",
+            Deed::Invalidated => "invalidated",
+        };
+        let subject = match touch.deed {
+            Deed::Invalidated => kind.to_owned(),
+            _ => format!("{kind}/{}", touch.name),
         };
         let mut event = json!({
             "specversion": "1.0",
             "id": position.to_string(),
             "source": format!("/hearth/{life}"),
             "type": format!("{kind}.{deed}"),
-            "subject": format!("{kind}/{}", touch.name),
+            "subject": subject,
             "time": entry.at.to_stamp(),
         });
         if let Some((by, audit)) = &entry.origin.audited

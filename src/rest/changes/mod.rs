@@ -36,7 +36,7 @@ pub async fn read(call: Call) -> Result<Answer> {
 }
 
 async fn poll(call: Call) -> Result<Answer> {
-    let filter = Filter::of(&call.query, &call.caller)?;
+    let filter = Filter::of(&call)?;
     let limit = number(&call, "limit", LIMIT.0, 1..=LIMIT.1)?;
     let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
     let until = Instant::now() + Duration::from_secs(wait as u64);

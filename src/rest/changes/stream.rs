@@ -40,7 +40,7 @@ struct Watching {
 /// Answers with the changes after `Last-Event-ID`, or else `after`: a browser that comes back sends
 /// both, and the second is old.
 pub async fn open(call: Call) -> Result<Answer> {
-    let filter = Filter::of(&call.query, &call.caller)?;
+    let filter = Filter::of(&call)?;
     let live = call.live.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());
     let after = call.query.get("after").unwrap_or_default();

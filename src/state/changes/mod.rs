@@ -3,6 +3,7 @@
 //! The entries are in a ledger on disk, and say what has changed, but never its content. The state
 //! counts them, and says which ones have expired.
 
+mod rosters;
 mod touch;
 mod tracked_map;
 
@@ -14,6 +15,7 @@ use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
 use crate::base::clock::Timestamp;
 
+pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
 pub use touch::{Deed, Differing, Kind, Touch, differing, merged, touches};
 pub use tracked_map::{Before, TrackedMap};
 
@@ -23,10 +25,12 @@ pub const FORMAT: u8 = 2;
 /// How many items one entry names. A log entry that touches more of them has several.
 const TOGETHER: usize = 256;
 
-/// What a log entry has touched.
+/// What one request of a log entry has touched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Touched {
     pub origin: Origin,
+    /// See [`Entry::before`].
+    pub before: u32,
     pub touches: Vec<Touch>,
 }
 
@@ -102,8 +106,12 @@ impl Changes {
     }
 
     fn append(&mut self, cx: &Context, touched: Touched) -> Output {
-        let Touched { origin, touches } = touched;
-        let (mut before, mut output) = (0, Output::default());
+        let Touched {
+            origin,
+            mut before,
+            touches,
+        } = touched;
+        let mut output = Output::default();
         for touches in touches.chunks(TOGETHER) {
             self.newest = Mark {
                 number: self.newest.number + 1,

@@ -55,6 +55,10 @@ fn items(state: &State) -> Items {
         let content = node.incarnation.to_be_bytes().to_vec();
         items.insert((Kind::Nodes, node.node.to_string()), content);
     }
+    for (_, service) in state.services.iter() {
+        let content = format!("{service:?}").into_bytes();
+        items.insert((Kind::Services, service.name.clone()), content);
+    }
     let domain = Domain::parse("example.org").unwrap();
     for (address, node) in state.pubsub.iter() {
         let host = address.host.jid(&domain).unwrap();
@@ -115,6 +119,9 @@ proptest! {
                 let item = (touch.kind, touch.name.clone());
                 let there = (before.contains_key(&item), after.contains_key(&item));
                 let expected = match touch.deed {
+                    Deed::Invalidated => continue,
+                    // Every account has a roster, which shared groups can change.
+                    Deed::Updated if touch.kind == Kind::Rosters && state.users.contains(&touch.name) => continue,
                     Deed::Created => (false, true),
                     Deed::Updated => (true, true),
                     Deed::Deleted => (true, false),

@@ -6,6 +6,7 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use serde::{Deserialize, Serialize};
 
+use crate::base::formats::Since;
 use crate::base::scopes::{Area, Scope};
 
 /// What an item is.
@@ -22,11 +23,14 @@ pub enum Kind {
     Nodes,
     /// Nodes of publish-subscribe, without what is published in them.
     PubSub,
+    /// Chat services.
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Services,
 }
 
 impl Kind {
     /// What belongs together in the API, and how it is called there.
-    pub const ALL: [(Self, &'static str, Area); 10] = [
+    pub const ALL: [(Self, &'static str, Area); 11] = [
         (Self::Users, "users", Area::Users),
         (Self::Groups, "groups", Area::Groups),
         (Self::Rosters, "rosters", Area::Rosters),
@@ -37,6 +41,7 @@ impl Kind {
         (Self::Keys, "keys", Area::Keys),
         (Self::Nodes, "nodes", Area::Cluster),
         (Self::PubSub, "pubsub", Area::PubSub),
+        (Self::Services, "services", Area::Rooms),
     ];
 
     fn entry(self) -> (Self, &'static str, Area) {
@@ -51,6 +56,14 @@ impl Kind {
 
     pub fn name(self) -> &'static str {
         self.entry().1
+    }
+
+    /// The first format in which the feed has such items.
+    pub fn first_format(self) -> u8 {
+        match self {
+            Self::Services => 3,
+            _ => super::FORMAT,
+        }
     }
 
     /// What a key or an assistant needs to read such items.
@@ -69,6 +82,9 @@ pub enum Deed {
     Created,
     Updated,
     Deleted,
+    /// Any item of the kind may have changed. The touch has no name.
+    #[serde(serialize_with = "Since::<3>::unit")]
+    Invalidated,
 }
 
 /// An item that a log entry has touched.

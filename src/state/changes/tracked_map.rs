@@ -50,6 +50,11 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
         before.iter().map(with_new)
     }
 
+    /// The changes since [`TrackedMap::track`], while tracking goes on.
+    pub fn changes(&self) -> impl Iterator<Item = Differing<'_, K, V>> {
+        self.before.iter().flat_map(|before| self.since(before))
+    }
+
     fn remember(&mut self, key: &K) {
         if let Some(before) = &mut self.before
             && !before.contains_key(key)

@@ -8,6 +8,7 @@ pub mod arbitrary;
 mod change;
 mod crowd;
 mod directory;
+mod feed;
 mod index;
 mod regrouping;
 mod sharing;
@@ -278,12 +279,18 @@ impl Collection for Groups {
         match effect {
             Effect::UserDeleted(name) => self.forget(&jid(name)),
             Effect::UserRenamed { from, to } => self.rename(&jid(from), &jid(to)),
+            Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),
+            Effect::FullNamesChanged(users) => self.rosters_listing(&users, &cx.domain),
             _ => Output::default(),
         }
     }
 
     fn track(&mut self) {
         self.by_name.track();
+    }
+
+    fn derived_effects(&self, cx: &Context) -> Vec<Effect> {
+        self.rosters_after_change(&cx.domain).into_iter().collect()
     }
 
     fn touched(&mut self, _: &Context) -> Vec<Touch> {

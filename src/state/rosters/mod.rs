@@ -18,7 +18,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::changes::{AffectedRosters, Kind, NAMED_ROSTERS_MAX, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::quotas::Tally;
 use super::{Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
@@ -304,6 +304,14 @@ impl Collection for Rosters {
                 self.forget(cx, &name, &jid(&name))
             }
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
+            Effect::PublicGroupsSeen(users) => {
+                let owners = users.iter().flat_map(|user| {
+                    let contact = BareJid::new(Some(user), &cx.domain);
+                    self.index.owners_with(&contact, NAMED_ROSTERS_MAX + 1)
+                });
+                let effect = AffectedRosters::of(owners).into_effect();
+                effect.map(Output::with_effect).unwrap_or_default()
+            }
             _ => Output::default(),
         }
     }

@@ -1,0 +1,63 @@
+//! The rosters that a change affects through shared groups.
+//!
+//! Contacts from shared groups are not stored, so the feed cannot find these changes by comparing
+//! records. One change can also affect every user, so the search is bounded.
+
+use std::collections::BTreeSet;
+
+use super::{Deed, Kind, Touch};
+use crate::base::jid::Localpart;
+use crate::state::{Effect, Output};
+
+/// The most rosters that get an event of their own.
+pub const NAMED_ROSTERS_MAX: usize = 256;
+
+/// A superset of the rosters that have changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AffectedRosters {
+    /// By owner. A name need not have an account.
+    Of(BTreeSet<Localpart>),
+    /// Too many to name.
+    All,
+}
+
+impl AffectedRosters {
+    /// Stops reading `owners` as soon as there are too many.
+    pub fn of(owners: impl Iterator<Item = Localpart>) -> Self {
+        let mut named = BTreeSet::new();
+        for owner in owners {
+            named.insert(owner);
+            if named.len() > NAMED_ROSTERS_MAX {
+                return Self::All;
+            }
+        }
+        Self::Of(named)
+    }
+
+    /// `None` if no roster is affected.
+    pub fn into_effect(self) -> Option<Effect> {
+        let is_empty = matches!(&self, Self::Of(owners) if owners.is_empty());
+        (!is_empty).then_some(Effect::RostersAffected(self))
+    }
+
+    /// The events for the feed.
+    pub fn into_output(self, has_account: impl Fn(&Localpart) -> bool) -> Output {
+        let touch = |name, deed| Touch {
+            kind: Kind::Rosters,
+            name,
+            deed,
+        };
+        let touched = match self {
+            Self::All => vec![touch(String::new(), Deed::Invalidated)],
+            Self::Of(owners) => {
+                let owners = owners.iter().filter(|owner| has_account(owner));
+                let touched = owners.map(|owner| touch(owner.to_string(), Deed::Updated));
+                touched.collect()
+            }
+        };
+        Output {
+            touched,
+            ..Output::default()
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Finds the rosters that change with a group or with an account, for the change feed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use imbl::ordmap::DiffItem;
+
+use super::{Group, Groups};
+use crate::base::jid::{BareJid, Domain, Localpart};
+use crate::state::changes::AffectedRosters;
+use crate::state::{Effect, Output};
+
+/// The most groups and members that one search visits. Beyond that, all rosters count as affected.
+const VISITS_MAX: usize = 4096;
+
+/// The search cannot name the rosters.
+struct TooMany;
+
+/// Collects the people whose rosters may have changed.
+#[derive(Default)]
+struct Search<'g> {
+    people: Vec<&'g BareJid>,
+    visits: usize,
+}
+
+impl<'g> Search<'g> {
+    /// Runs a search, and keeps the users of this server.
+    fn run(domain: &Domain, find: impl FnOnce(&mut Self) -> Result<(), TooMany>) -> Option<Effect> {
+        let mut search = Self::default();
+        let affected = match find(&mut search) {
+            Ok(()) => {
+                let people = search.people.into_iter();
+                AffectedRosters::of(people.filter_map(|jid| jid.local_user(domain)))
+            }
+            Err(TooMany) => AffectedRosters::All,
+        };
+        affected.into_effect()
+    }
+
+    fn visit(&mut self, count: usize) -> Result<(), TooMany> {
+        self.visits += count;
+        match self.visits > VISITS_MAX {
+            true => Err(TooMany),
+            false => Ok(()),
+        }
+    }
+
+    fn add_members(&mut self, group: &'g Group) -> Result<(), TooMany> {
+        self.visit(1 + group.len())?;
+        self.people.extend(group.people());
+        Ok(())
+    }
+
+    /// Adds those who see the members of a group, if it is shared. `find` looks up other groups.
+    fn add_viewers(
+        &mut self,
+        group: &'g Group,
+        find: impl Fn(&str) -> Option<&'g Arc<Group>>,
+    ) -> Result<(), TooMany> {
+        if !group.shared {
+            return Ok(());
+        }
+        if group.sharing.with_everybody {
+            return Err(TooMany);
+        }
+        self.add_members(group)?;
+        self.visit(group.sharing.with_groups.len())?;
+        for name in &group.sharing.with_groups {
+            if let Some(other) = find(name) {
+                self.add_members(other)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Those who have joined or left a group.
+fn moved<'g>(old: Option<&'g Arc<Group>>, new: Option<&'g Arc<Group>>) -> Vec<&'g BareJid> {
+    let (Some(old), Some(new)) = (old, new) else {
+        let existing = old.or(new).into_iter();
+        return existing.flat_map(|group| group.people()).collect();
+    };
+    let moved = old.people.diff(&new.people).filter_map(|item| match item {
+        DiffItem::Add(jid, _) | DiffItem::Remove(jid, _) => Some(jid),
+        DiffItem::Update { .. } => None,
+    });
+    moved.collect()
+}
+
+impl Groups {
+    /// The rosters that are affected by the tracked changes of groups.
+    pub(super) fn rosters_after_change(&self, domain: &Domain) -> Option<Effect> {
+        let changes = self.by_name.changes();
+        let before: BTreeMap<_, _> = changes.map(|(name, old, _)| (&**name, old)).collect();
+        let find_old = |name: &str| before.get(name).copied().unwrap_or_else(|| self.get(name));
+        Search::run(domain, |search| {
+            for (name, old, new) in self.by_name.changes() {
+                let [old_sharing, new_sharing] = [old, new].map(|group| {
+                    let shared = group.filter(|group| group.shared);
+                    shared.map(|group| &group.sharing)
+                });
+                let is_viewer = self.shown_to(name).next().is_some();
+                if old_sharing.is_none() && new_sharing.is_none() && !is_viewer {
+                    continue;
+                }
+                let moved = moved(old, new);
+                if moved.is_empty() && old_sharing == new_sharing {
+                    continue;
+                }
+                if let Some(old) = old {
+                    search.add_viewers(old, find_old)?;
+                }
+                if let Some(new) = new {
+                    search.add_viewers(new, |name| self.get(name))?;
+                }
+                if is_viewer && !moved.is_empty() {
+                    search.visit(moved.len())?;
+                    search.people.extend(moved);
+                    // Their subscriptions to those who have moved change.
+                    for (_, shown) in self.shown_to(name) {
+                        search.add_members(shown)?;
+                    }
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// The rosters that list one of these users because of a shared group.
+    pub(super) fn rosters_listing(&self, users: &[Localpart], domain: &Domain) -> Output {
+        let mut shared = BTreeSet::new();
+        for user in users {
+            let jid = BareJid::new(Some(user), domain);
+            shared.extend(self.shared_of(&jid).map(|(name, _)| Arc::clone(name)));
+        }
+        let effect = Search::run(domain, |search| {
+            let mut groups = shared.iter().filter_map(|name| self.get(name));
+            groups.try_for_each(|group| search.add_viewers(group, |name| self.get(name)))
+        });
+        effect.map(Output::with_effect).unwrap_or_default()
+    }
+
+    /// A group can list a JID before its account exists. A new account also sees the groups that are
+    /// shared with everybody.
+    pub(super) fn rosters_after_creation(
+        &self,
+        users: Arc<[Localpart]>,
+        domain: &Domain,
+    ) -> Output {
+        let mut output = self.rosters_listing(&users, domain);
+        let mut public = self.index.public().filter_map(|name| self.get(name));
+        if public.any(|group| group.shared) {
+            output.effects.push(Effect::PublicGroupsSeen(users));
+        }
+        output
+    }
+}
