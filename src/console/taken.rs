@@ -46,7 +46,7 @@ pub fn outcome(taken: &Taken) -> Markup {
             div { dt { "Are as the list says" } dd { (number(taken.same as u64)) } }
             @if taken.absent > 0 { div { dt { "Are not in the list, and stay" } dd { (number(taken.absent as u64)) } } }
         }
-        @for (label, names) in taken.notices() {
+        @for (label, names) in taken.notices.lists() {
             p {
                 b { (number(names.len() as u64)) " " (label) ": " }
                 (names.get(..SHOWN_MAX).unwrap_or(names).join(", "))

@@ -7,6 +7,7 @@ mod belongings;
 mod delivery;
 mod hsqldb;
 mod input;
+pub mod json_lines;
 mod kind;
 mod letters;
 mod merge;

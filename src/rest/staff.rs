@@ -1,7 +1,8 @@
 //! A list of people in CSV: `POST /hearth/v1/users`.
 
 use actix_web::http::StatusCode;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
 
 use super::request::error::{ApiError, Result};
 use super::request::path::Query;
@@ -12,19 +13,33 @@ use crate::import::staff::{Staff, encoding_for_label};
 /// `POST /hearth/v1/users`
 pub async fn take(call: Call) -> Result<Answer> {
     let (staff, rules) = (read(&call)?, rules(&call.query)?);
-    let sample = staff.sample();
+    let mut report = parse_report(&staff);
     let got_on = || call.deadline.put_off();
     let taken = call
         .service
         .take_staff(&call.caller, staff.people, rules, got_on);
-    let mut done = serde_json::to_value(taken.await?).unwrap_or(Value::Null);
-    done["columns"] = staff.columns.into();
-    done["ignored"] = staff.ignored.into();
-    done["encoding"] = staff.encoding.into();
-    done["separator"] = staff.separator.to_string().into();
-    done["warnings"] = staff.warnings.into();
-    done["sample"] = serde_json::to_value(sample).unwrap_or(Value::Null);
-    Ok(Answer::json(StatusCode::OK, &done))
+    report.extend(fields(&taken.await?));
+    Ok(Answer::json(StatusCode::OK, &Value::Object(report)))
+}
+
+/// The fields of an answer that say how a list was parsed.
+pub fn parse_report(staff: &Staff) -> Map<String, Value> {
+    fields(&json!({
+        "columns": staff.columns,
+        "ignored": staff.ignored,
+        "encoding": staff.encoding,
+        "separator": staff.separator,
+        "warnings": staff.warnings,
+        "sample": staff.sample(),
+    }))
+}
+
+/// The JSON fields of a struct.
+pub fn fields(value: &impl Serialize) -> Map<String, Value> {
+    match serde_json::to_value(value) {
+        Ok(Value::Object(fields)) => fields,
+        _ => Map::new(),
+    }
 }
 
 /// The list in the body.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::pacing::{Pacer, piece_lines};
 use super::retry::{Step, UploadDigest, recall, was_discarded};
-use crate::actions::{AuditText, Caller, Invalid, Service, ServiceError};
+use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::state::encoding::{self, DecodeError};
 use crate::state::jobs::{
     Addition, Beginning, Command as Change, ExpectedError, ExpectedErrors, Line, Phase, Piece,
@@ -225,13 +225,10 @@ impl<'s> Intake<'s> {
     /// All lines are there: the job starts.
     ///
     /// # Errors
-    /// There was none, or the cluster cannot answer.
+    /// The cluster cannot answer.
     pub async fn finish(&mut self) -> Result<(), ServiceError> {
         self.close_piece()?;
         self.send().await?;
-        if self.sent == 0 {
-            return Err(Invalid::Missing("A line").into());
-        }
         self.commit(Step::Started, Change::Start(self.job)).await
     }
 

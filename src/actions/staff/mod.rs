@@ -90,6 +90,13 @@ pub struct Taken {
     /// How many users are not in the list, and stay.
     pub absent: usize,
     pub refused: Vec<Refused>,
+    #[serde(flatten)]
+    pub notices: Notices,
+}
+
+/// Results of a list that are no failures, but that the caller may not expect.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notices {
     /// Users who are listed as active, but whose accounts remain locked.
     #[serde(default)]
     pub locked: Vec<String>,
@@ -148,9 +155,7 @@ impl Service {
             same: plan.same,
             absent: plan.absent,
             refused: std::mem::take(&mut plan.refused),
-            locked: std::mem::take(&mut plan.locked),
-            skipped: std::mem::take(&mut plan.skipped),
-            new_groups: std::mem::take(&mut plan.new_groups),
+            notices: std::mem::take(&mut plan.notices),
             ..Taken::default()
         };
         self.create_staff(caller, plan.new, &mut taken, &got_on)
@@ -190,7 +195,7 @@ impl Service {
         people: Vec<Person>,
         rules: Rules,
         mut take: impl AsyncFnMut(Line) -> Result<(), ServiceError>,
-    ) -> Result<(), ServiceError> {
+    ) -> Result<Notices, ServiceError> {
         check_scopes(caller, &people)?;
         let plan = Plan::new(&*self.read_for(caller).await?, self, people, rules)?;
         for refused in plan.refused {
@@ -230,7 +235,25 @@ impl Service {
             };
             take(kept(0, &name, done, &keeper)?).await?;
         }
-        Ok(())
+        Ok(plan.notices)
+    }
+
+    /// The notices for a list in the current state. Nothing is done.
+    ///
+    /// # Errors
+    /// The caller lacks a scope, or the cluster cannot answer.
+    pub async fn staff_notices(
+        &self,
+        caller: &Caller,
+        people: Vec<Person>,
+    ) -> Result<Notices, ServiceError> {
+        check_scopes(caller, &people)?;
+        let rules = Rules {
+            absent: Absent::Stay,
+            most: Some(usize::MAX),
+        };
+        let state = self.read_for(caller).await?;
+        Ok(Plan::new(&state, self, people, rules)?.notices)
     }
 
     async fn create_staff(

@@ -11,7 +11,7 @@ use crate::state::groups::Role;
 use crate::state::users::User;
 
 use super::matching::Matched;
-use super::{Absent, Person, Refused, Rules};
+use super::{Absent, Notices, Person, Refused, Rules};
 
 /// The default limit on locked or deleted users is a tenth of all users, but at least this.
 const MIN_REMOVAL_LIMIT: usize = 5;
@@ -67,9 +67,7 @@ pub struct Plan {
     pub same: usize,
     pub absent: usize,
     pub refused: Vec<Refused>,
-    pub locked: Vec<String>,
-    pub skipped: Vec<String>,
-    pub new_groups: Vec<String>,
+    pub notices: Notices,
 }
 
 impl Plan {
@@ -100,7 +98,7 @@ impl Plan {
             }
             match state.users.get(&name) {
                 Some(user) => plan.compare(state, service, person, (name, user), &named),
-                None if person.is_inactive => plan.skipped.push(name.to_string()),
+                None if person.is_inactive => plan.notices.skipped.push(name.to_string()),
                 None => plan.welcome(person, name, least),
             }
         }
@@ -111,7 +109,7 @@ impl Plan {
         let new_groups: BTreeSet<&String> = joined
             .filter(|group| !state.groups.contains(group))
             .collect();
-        plan.new_groups = new_groups.into_iter().cloned().collect();
+        plan.notices.new_groups = new_groups.into_iter().cloned().collect();
         Ok(plan)
     }
 
@@ -155,7 +153,7 @@ impl Plan {
         // The lock may have another reason than an earlier import, so it is reported and not lifted.
         let stays_locked = is_locked && !person.is_inactive;
         if stays_locked {
-            self.locked.push(name.to_string());
+            self.notices.locked.push(name.to_string());
         }
         let is_new = |new: &String, old: &Option<Box<str>>| Some(&**new) != old.as_deref();
         let jid = service.jid(&name);

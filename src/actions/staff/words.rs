@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::Taken;
+use super::{Notices, Taken};
 
 /// How many of each kind are named.
 const SHOWN: usize = 20;
@@ -12,15 +12,26 @@ impl Taken {
     pub fn changes_nothing(&self) -> bool {
         self.created.is_empty() && self.changed.is_empty() && self.left.is_empty()
     }
+}
 
+impl Notices {
     /// The lists that are only shown when they are not empty, each with its label.
-    pub fn notices(&self) -> impl Iterator<Item = (&'static str, &[String])> {
+    pub fn lists(&self) -> impl Iterator<Item = (&'static str, &[String])> {
         let all = [
             ("new groups", self.new_groups.as_slice()),
             ("listed as active, but still locked", self.locked.as_slice()),
             ("inactive, so not created", self.skipped.as_slice()),
         ];
         all.into_iter().filter(|(_, names)| !names.is_empty())
+    }
+}
+
+impl fmt::Display for Notices {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (label, names) in self.lists() {
+            section(f, label, names.iter().cloned())?;
+        }
+        Ok(())
     }
 }
 
@@ -36,9 +47,7 @@ impl fmt::Display for Taken {
         section(f, "change", changed)?;
         section(f, "leave", self.left.iter().cloned())?;
         section(f, "are refused", refused)?;
-        for (label, names) in self.notices() {
-            section(f, label, names.iter().cloned())?;
-        }
+        write!(f, "{}", self.notices)?;
         writeln!(f, "{:>8} are as the list says", self.same)?;
         if self.absent > 0 {
             writeln!(f, "{:>8} are not in the list, and stay", self.absent)?;

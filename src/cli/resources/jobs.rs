@@ -5,8 +5,9 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
-use serde_json::Value;
+use serde_json::{Map, Value};
 
+use crate::actions::staff::Notices;
 use crate::cli::Failure;
 use crate::cli::client::Body;
 use crate::cli::progress::Ticker;
@@ -14,6 +15,7 @@ use crate::cli::prompt;
 use crate::cli::request::{path, query, question};
 use crate::cli::shell::Shell;
 use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+use crate::import::json_lines::reject_array;
 use crate::import::staff::to_utf8;
 
 use super::staff;
@@ -23,6 +25,18 @@ const ONE: &str = "/jobs/{job}";
 const SHOW: Target = get(ONE).own();
 const FILE: &str = "lines";
 const DETACH: &str = "detach";
+/// The fields of the answer to a CSV list. People get them as text on standard error.
+const CSV_FIELDS: [&str; 9] = [
+    "locked",
+    "skipped",
+    "newGroups",
+    "columns",
+    "ignored",
+    "encoding",
+    "separator",
+    "warnings",
+    "sample",
+];
 /// How often a job is looked at.
 const ROUND: Duration = Duration::from_millis(500);
 
@@ -92,7 +106,13 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     asked.body = Some(body(shell, matches, file)?);
     let mut job: Value = shell.client.ask(&asked)?.json()?;
     if !shell.client.is_trying() && !matches.get_flag(DETACH) {
-        job = follow(shell, job)?;
+        follow(shell, &mut job)?;
+    }
+    if shell.output.is_for_people() {
+        eprint!("{}", serde_json::from_value::<Notices>(job.clone())?);
+        if let Some(fields) = job.as_object_mut() {
+            fields.retain(|name, _| !CSV_FIELDS.contains(&name.as_str()));
+        }
     }
     shell.output.record(job.to_string().as_bytes())?;
     match (job["failed"].as_u64(), job["id"].as_str()) {
@@ -134,15 +154,7 @@ fn body(shell: &Shell, matches: &ArgMatches, file: &Path) -> Result<Body, Failur
 /// The text is JSON, but not in the form of one request per line.
 fn is_json_lines(text: &str) -> Result<bool, String> {
     let text = text.trim_start();
-    if text
-        .strip_prefix('[')
-        .is_some_and(|rest| rest.trim_start().starts_with(['{', ']']))
-    {
-        return Err(
-            "this is a JSON array, but a job has one request per line; convert it with jq -c '.[]'"
-                .into(),
-        );
-    }
+    reject_array(text)?;
     let is_comment = |line: &str| line.starts_with('#') || line.starts_with("//");
     let mut lines = text.lines().map(str::trim);
     let first = lines.find(|line| !line.is_empty() && !is_comment(line));
@@ -152,15 +164,18 @@ fn is_json_lines(text: &str) -> Result<bool, String> {
     }
 }
 
-/// Waits until a job is over, and shows how far it is.
-fn follow(shell: &Shell, mut job: Value) -> Result<Value, Failure> {
+/// Waits until a job is over, and shows how far it is. Fields that only the upload's answer has are kept.
+fn follow(shell: &Shell, job: &mut Value) -> Result<(), Failure> {
     let id = job["id"].as_str().unwrap_or_default().to_owned();
     let asked = question(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;
     let mut ticker = Ticker::new();
     while matches!(job["state"].as_str(), Some("arriving" | "running")) {
         ticker.show(|| format!("{} of {} lines", job["done"], job["total"]))?;
         sleep(ROUND);
-        job = shell.client.ask(&asked)?.json()?;
+        let current: Map<String, Value> = shell.client.ask(&asked)?.json()?;
+        for (name, value) in current {
+            job[name] = value;
+        }
     }
-    Ok(job)
+    Ok(())
 }

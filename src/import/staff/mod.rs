@@ -23,7 +23,7 @@ use crate::base::secrets::Secret;
 use columns::{Column, Columns};
 pub use passwords::MadeUp;
 use row::{Findings, clean};
-pub use text::{encoding_for_label, to_utf8};
+pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
 
 /// What can be between two cells.
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];

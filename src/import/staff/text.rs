@@ -7,7 +7,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use super::Unreadable;
 
 /// How many bytes are examined to detect UTF-16 without a byte order mark.
-const SNIFF_BYTES: usize = 4096;
+pub const SNIFF_BYTES: usize = 4096;
 /// The magic numbers of ZIP (.xlsx, .ods) and of compound files (.xls).
 const WORKBOOK_MAGIC: [&[u8]; 2] = [b"PK\x03\x04", b"\xD0\xCF\x11\xE0\xA1\xB1"];
 /// Western European text never has this many non-ASCII letters in a row.
@@ -82,6 +82,14 @@ pub fn decode<'b>(
         encoding,
         is_guess,
     })
+}
+
+/// The variant of UTF-16 that the first [`SNIFF_BYTES`] of a file are in, if any.
+pub fn detect_utf16(start: &[u8]) -> Option<&'static Encoding> {
+    match Encoding::for_bom(start) {
+        Some((marked, _)) => (marked != UTF_8).then_some(marked),
+        None => sniff_utf16(start),
+    }
 }
 
 /// In UTF-16, every other byte of ASCII text is zero. Other encodings have no zero bytes.

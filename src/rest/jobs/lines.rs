@@ -9,6 +9,8 @@ use futures_util::{StreamExt, stream};
 use super::upload::Upload;
 use super::{errors, unread};
 use crate::actions::jobs::{Intake, Simulation, UploadDigest};
+use crate::actions::{Invalid, ServiceError};
+use crate::import::json_lines::reject_array;
 use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::server::job_line::JobLine;
@@ -36,7 +38,17 @@ pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Resul
     let is_blank = |line: &Bytes| without_bom(line).trim_ascii().is_empty();
     let lines = stream::iter(1_u64..).zip(lines);
     let lines = lines.filter(|(_, line)| ready(!line.as_ref().is_ok_and(is_blank)));
-    let mut lines = pin!(lines.fuse());
+    let mut lines = pin!(lines.peekable());
+    match lines.as_mut().peek().await {
+        Some((_, Ok(first))) => reject_array(&String::from_utf8_lossy(without_bom(first)))
+            .map_err(|why| {
+                ApiError::illegal(format!("Could not parse the job: {why}"), &call.path)
+            })?,
+        None if intake.known() == 0 => {
+            return Err(ServiceError::from(Invalid::Missing("A line")).into());
+        }
+        _ => {}
+    }
     let (mut digest, mut repeated) = (UploadDigest::default(), 0);
     while (intake.is_started() || repeated < intake.known())
         && let Some((_, line)) = lines.next().await
@@ -88,6 +100,10 @@ fn without_bom(line: &[u8]) -> &[u8] {
 
 /// Sends a line to its handler, which validates it and hashes passwords, and collects its commands.
 async fn prepare(call: &Call, line: &[u8]) -> Prepared {
+    if std::str::from_utf8(line).is_err() {
+        let message = "The line is not valid UTF-8; save the file as UTF-8 or UTF-16";
+        return Prepared::Failed(ApiError::illegal(message, &call.path));
+    }
     let line = match JobLine::parse(line, &call.path) {
         Ok(line) if line.is_dry_run() => return Prepared::DryRun(line),
         Ok(line) => line,

@@ -2,12 +2,13 @@
 
 mod errors;
 mod lines;
+mod transcoder;
 mod upload;
 
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tokio::time::sleep;
 
 use super::request::error::{ApiError, Result, map};
@@ -21,7 +22,7 @@ use crate::http::reading::BodyError;
 use crate::state::jobs::{Failure, Job, Line, Phase};
 use crate::state::{Refusal, State};
 
-use upload::Upload;
+use upload::{Upload, UploadError};
 
 /// `POST /hearth/v1/jobs`
 pub async fn create(mut call: Call) -> Result<Answer> {
@@ -48,14 +49,19 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     let job = intake.job();
     let taken = match call.is_table {
         true => take_table(&mut call, upload, &mut intake).await,
-        false => lines::read(&call, upload, &mut intake).await,
+        false => lines::read(&call, upload, &mut intake)
+            .await
+            .map(|()| Map::new()),
     };
-    if let Err(error) = taken {
-        if !is_resumable(&error, &call) {
-            intake.give_up().await;
+    let report = match taken {
+        Ok(report) => report,
+        Err(error) => {
+            if !is_resumable(&error, &call) {
+                intake.give_up().await;
+            }
+            return Err(error);
         }
-        return Err(error);
-    }
+    };
     if !intake.is_started() {
         intake.finish().await?;
         if call.caller.is_trying() {
@@ -68,6 +74,9 @@ pub async fn create(mut call: Call) -> Result<Answer> {
         .get(job)
         .ok_or_else(|| absent(&job.to_string()))?;
     let mut entity = entity(job, found);
+    for (name, value) in report {
+        entity[name] = value;
+    }
     if call.caller.is_trying() {
         entity["failures"] = failed(&state, job);
     }
@@ -101,16 +110,23 @@ async fn complete_dry_run(call: &Call, intake: &mut Intake<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Takes in a list of people.
-async fn take_table(call: &mut Call, upload: Upload, intake: &mut Intake<'_>) -> Result<()> {
+/// Adds the rows of a CSV list to the job. Returns the fields that report how the list was read.
+async fn take_table(
+    call: &mut Call,
+    upload: Upload,
+    intake: &mut Intake<'_>,
+) -> Result<Map<String, Value>> {
     let most = call.service.config().limits.bulk_body_bytes;
     let body = upload.whole(most).await;
-    call.body = body.map_err(|error| unread(error, call))?;
+    call.body = body.map_err(|error| unread(error.into(), call))?;
     intake.verify_retry(UploadDigest::default().with(&call.body))?;
-    if intake.is_started() {
-        return Ok(());
-    }
     let (table, rules) = (staff::read(call)?, staff::rules(&call.query)?);
+    let mut report = staff::parse_report(&table);
+    if intake.is_started() {
+        let notices = call.service.staff_notices(&call.caller, table.people);
+        report.extend(staff::fields(&notices.await?));
+        return Ok(report);
+    }
     let mut left_out = intake.known();
     let kept = call
         .service
@@ -122,14 +138,19 @@ async fn take_table(call: &mut Call, upload: Upload, intake: &mut Intake<'_>) ->
             }
             intake.add(line, 0).await
         });
-    Ok(kept.await?)
+    report.extend(staff::fields(&kept.await?));
+    Ok(report)
 }
 
-fn unread(error: BodyError, call: &Call) -> ApiError {
+fn unread(error: UploadError, call: &Call) -> ApiError {
     let status = match error {
-        BodyError::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
-        BodyError::TooLate => StatusCode::REQUEST_TIMEOUT,
-        BodyError::Broken => StatusCode::BAD_REQUEST,
+        UploadError::Body(BodyError::TooLarge) => StatusCode::PAYLOAD_TOO_LARGE,
+        UploadError::Body(BodyError::TooLate) => StatusCode::REQUEST_TIMEOUT,
+        UploadError::Body(BodyError::Broken) => StatusCode::BAD_REQUEST,
+        UploadError::InvalidUtf16 => {
+            let message = "The file begins as UTF-16, but is not valid UTF-16; save it as UTF-8";
+            return ApiError::illegal(message, &call.path);
+        }
     };
     ApiError::plain(status, &call.path)
 }

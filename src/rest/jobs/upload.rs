@@ -7,14 +7,34 @@ use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
 use tokio::time::timeout;
 
+use super::transcoder::{InvalidUtf16, Transcoder};
 use crate::http::reading::BodyError;
 use crate::rest::request::Deadline;
 
 /// The most bytes in an upload.
 const UPLOAD_MAX: usize = 256 << 20;
 
+#[derive(Debug)]
+pub enum UploadError {
+    Body(BodyError),
+    InvalidUtf16,
+}
+
+impl From<BodyError> for UploadError {
+    fn from(error: BodyError) -> Self {
+        Self::Body(error)
+    }
+}
+
+impl From<InvalidUtf16> for UploadError {
+    fn from(_: InvalidUtf16) -> Self {
+        Self::InvalidUtf16
+    }
+}
+
 pub struct Upload {
     payload: Payload,
+    transcoder: Transcoder,
     buffer: BytesMut,
     /// Up to where the buffer has no end of a line.
     seen: usize,
@@ -32,6 +52,7 @@ impl Upload {
     pub fn new(payload: Payload, patience: Duration, deadline: Deadline, longest: usize) -> Self {
         Self {
             payload,
+            transcoder: Transcoder::Detecting(Vec::new()),
             buffer: BytesMut::new(),
             seen: 0,
             read: 0,
@@ -42,11 +63,11 @@ impl Upload {
         }
     }
 
-    /// The next line, without its end.
+    /// The next line, without its end. UTF-16 is converted to UTF-8.
     ///
     /// # Errors
-    /// See [`BodyError`].
-    pub async fn line(&mut self) -> Result<Option<Bytes>, BodyError> {
+    /// See [`UploadError`].
+    pub async fn line(&mut self) -> Result<Option<Bytes>, UploadError> {
         loop {
             let behind = self.buffer.get(self.seen..).unwrap_or_default();
             if let Some(end) = behind.iter().position(|byte| *byte == b'\n') {
@@ -56,41 +77,43 @@ impl Upload {
             }
             self.seen = self.buffer.len();
             if self.seen > self.longest {
-                return Err(BodyError::TooLarge);
+                return Err(BodyError::TooLarge.into());
             }
             if self.is_over {
                 let rest = std::mem::take(&mut self.buffer).freeze();
                 self.seen = 0;
                 return Ok(Some(rest).filter(|rest| !rest.is_empty()));
             }
-            self.more().await?;
+            let chunk = self.chunk().await?;
+            self.transcoder
+                .push(&chunk, self.is_over, &mut self.buffer)?;
         }
     }
 
-    async fn more(&mut self) -> Result<(), BodyError> {
+    /// The next bytes that arrive; none at the end.
+    async fn chunk(&mut self) -> Result<Bytes, BodyError> {
         let piece = timeout(self.patience, self.payload.next()).await;
         self.deadline.put_off();
-        match piece.map_err(|_| BodyError::TooLate)? {
-            None => self.is_over = true,
-            Some(piece) => {
-                let piece = piece.map_err(|_| BodyError::Broken)?;
-                self.read += piece.len();
-                if self.read > UPLOAD_MAX {
-                    return Err(BodyError::TooLarge);
-                }
-                self.buffer.extend_from_slice(&piece);
-            }
+        let Some(piece) = piece.map_err(|_| BodyError::TooLate)? else {
+            self.is_over = true;
+            return Ok(Bytes::new());
+        };
+        let piece = piece.map_err(|_| BodyError::Broken)?;
+        self.read += piece.len();
+        match self.read > UPLOAD_MAX {
+            true => Err(BodyError::TooLarge),
+            false => Ok(piece),
         }
-        Ok(())
     }
 
-    /// All of it, if that is not more than `most` bytes.
+    /// All of it as it was sent, if that is not more than `most` bytes.
     ///
     /// # Errors
     /// See [`BodyError`].
     pub async fn whole(mut self, most: usize) -> Result<Bytes, BodyError> {
         while !self.is_over {
-            self.more().await?;
+            let chunk = self.chunk().await?;
+            self.buffer.extend_from_slice(&chunk);
             if self.buffer.len() > most {
                 return Err(BodyError::TooLarge);
             }
