@@ -3,12 +3,14 @@
 import datetime
 import email.utils
 import os
+import re
 import subprocess
 import time
 
 import pytest
+import requests
 
-from conftest import SECRET, Node, create_user, eventually, start_cluster
+from conftest import PASSWORD, SECRET, Node, create_user, eventually, start_cluster
 from test_webhooks import Receiver, allowing, subjects
 from test_xmpp_failover import leader
 
@@ -83,3 +85,33 @@ def test_the_authorization_header_is_sent_and_never_shown(receiver):
     assert edit("--no-authorization") == 0
     assert header_for("dee") is None
     assert node.stop() == 0
+
+
+def test_the_console_takes_an_authorization_header_and_never_shows_it(receiver):
+    node = Node(allowing(receiver)).serving()
+    browser, form = requests.Session(), f"{node.url}/console/new-webhook"
+    browser.headers["Origin"] = node.url
+    browser.post(f"{node.url}/console/login", data={"name": "admin", "password": PASSWORD})
+
+    def create(url):
+        page = browser.get(form).text
+        assert 'name="authorization" type="password"' in page
+        hidden = dict(re.findall(r'<input type="hidden" name="(\w+)" value="(.*?)"', page.split('action="new-webhook"')[1].split("</form>")[0]))
+        return browser.post(form, data={**hidden, "url": url, "type": "users", "authorization": "Bearer hunter2"}).text
+
+    rejected, created, listed = create("http://127.0.0.1/"), create(receiver.url), browser.get(f"{node.url}/console/webhooks").text
+    assert "whsec_" not in rejected and "whsec_" in created and "sends an Authorization header" in listed
+    assert "hunter2" not in rejected + created + listed
+    create_user(node, "ann")
+    assert receiver.delivery(0)[0]["authorization"] == "Bearer hunter2"
+    assert node.stop() == 0
+
+
+@pytest.mark.parametrize("section", ["webhooks", "directory"])
+def test_config_check_reads_the_ca_files(receiver, tmp_path, section):
+    config = tmp_path / "hearth.toml"
+    for ca, is_good in [(receiver.certificate, True), (tmp_path / "missing.pem", False), (config, False)]:
+        config.write_text(f'[{section}]\nca = "{ca}"\n')
+        command = [os.environ["HEARTH_BIN"], "config", "check", "--config", config]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        assert (done.returncode == 0, f"{section}.ca: {ca}" in done.stderr) == (is_good, not is_good), done.stderr

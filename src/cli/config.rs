@@ -6,14 +6,15 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use crate::config::{Config, EXAMPLE};
-use crate::http::local;
+use crate::http::{local, trust};
+use crate::ldap;
 use crate::xmpp::{self, Trouble};
 
 use super::{Failure, say};
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Check a file, and the certificate that it names. Errors name the line and the key.
+    /// Check a file, and the certificates that it names. Errors name the line and the key.
     ///
     /// Run it as the user of the service: only then it finds files that this user cannot read.
     Check {
@@ -35,6 +36,7 @@ impl Command {
                     Some(other) => eprintln!("hearth: {other}"),
                     None => {}
                 }
+                check_trusted_certificates(&checked)?;
                 if let Some(user) = other_reader(&checked) {
                     eprintln!(
                         "hearth: the data belongs to {user}, who may not be able to read every file that root can: check it again with `sudo -u {user} hearth config check …`"
@@ -45,6 +47,17 @@ impl Command {
             Self::Example => say(EXAMPLE),
         }
     }
+}
+
+/// Loads the CA files that the configuration names, as a node does when it connects to a server.
+fn check_trusted_certificates(config: &Config) -> Result<(), String> {
+    if let Some(file) = &config.webhooks.ca {
+        trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
+    }
+    if let Some(file) = &config.directory.ca {
+        ldap::trusting(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
+    }
+    Ok(())
 }
 
 /// The user of the service, if root asks and the configuration names a key.

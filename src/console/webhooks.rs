@@ -5,7 +5,7 @@ use maud::{Markup, html};
 use crate::actions::webhooks::Activity;
 use crate::base::clock::Timestamp;
 use crate::state::changes::Kind;
-use crate::state::webhooks::{Settings, Webhook};
+use crate::state::webhooks::{Authorization, Settings, Webhook};
 
 use super::fault::{Fault, Result};
 use super::pages::{Done, Shown};
@@ -66,7 +66,7 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     };
     html! {
         tr id=(call.row(id("webhook", &name))) {
-            td.mono { b { (settings.url) } br; span.quiet { "made by " (webhook.owner.name) } }
+            td.mono { b { (settings.url) } br; span.quiet { "made by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
             td { (told) }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
@@ -83,6 +83,9 @@ pub async fn new(call: &Call) -> Result<Shown> {
             label for="url" { "Address" }
             input id="url" name="url" type="url" value=(call.filled("url", "")) required autofocus maxlength="2048" pattern="https://.*" autocomplete="off" aria-describedby="url-hint";
             p.hint id="url-hint" { "It begins with https://. Each change is sent there, signed and in order." }
+            label for="authorization" { "Authorization header" }
+            input id="authorization" name="authorization" type="password" autocomplete="new-password" aria-describedby="authorization-hint";
+            p.hint id="authorization-hint" { "Optional. Sent with every delivery, for example " code { "Bearer" } " and a token. It is not shown again." }
             fieldset.rights aria-describedby="types-hint" {
                 legend { "Only these changes" }
                 @for (_, name, _) in Kind::ALL {
@@ -106,7 +109,9 @@ pub async fn create(call: &Call) -> Result<Done> {
     let settings = Settings {
         url: call.form.get("url").trim().to_owned(),
         kinds: kinds.collect::<Result<_>>()?,
-        authorization: None,
+        authorization: Some(Authorization(
+            call.form.get("authorization").trim().to_owned(),
+        )),
     };
     let (caller, service) = (call.caller(), call.service());
     let (_, secret) = service.create_webhook(&caller, settings, None).await?;
