@@ -84,10 +84,14 @@ fn one(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result
             Err(refusal(Status::NotFound, "there is no vCard"))
         }
         Gives::Vcard => shell.output.copy(answer.reader()),
-        Gives::Entity(_) | Gives::Own if verb.columns.is_empty() => {
+        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download
+            if verb.columns.is_empty() =>
+        {
             shell.output.record(answer.reader())
         }
-        Gives::Entity(_) | Gives::Own => shell.output.list(answer.reader(), verb.columns),
+        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download => {
+            shell.output.list(answer.reader(), verb.columns)
+        }
     }
 }
 

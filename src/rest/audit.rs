@@ -3,11 +3,11 @@
 use std::str::FromStr;
 
 use actix_web::http::StatusCode;
-use serde_json::json;
 
 use crate::actions::audit::{AuditError, Query};
 use crate::state::audit::Entry;
 
+use super::bodies::audit::AuditVerification;
 use super::entities::{AuditEntry, AuditLog};
 use super::request::error::{ApiError, Result};
 use super::request::path::Query as Parameters;
@@ -41,9 +41,11 @@ pub async fn list(call: Call) -> Result<Answer> {
 /// `GET /hearth/v1/audit/verification`
 pub async fn verification(call: Call) -> Result<Answer> {
     call.state().await?; // from then on, this node knows all entries
-    let checked = match call.service.verify_audit().await? {
-        Ok(entries) => json!({ "intact": true, "entries": entries }),
-        Err(error) => json!({ "intact": false, "error": error.to_string() }),
+    let verified = call.service.verify_audit().await?;
+    let checked = AuditVerification {
+        intact: verified.is_ok(),
+        error: verified.as_ref().err().map(ToString::to_string),
+        entries: verified.ok(),
     };
     Ok(Answer::json(StatusCode::OK, &checked))
 }

@@ -3,7 +3,6 @@
 
 use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER;
-use serde_json::{Value, json};
 
 use crate::base::clock::Timestamp;
 use crate::base::worker::WorkerStatus;
@@ -11,6 +10,10 @@ use crate::cluster::verdict::{Problem, Verdict};
 use crate::cluster::{MemberStatus, Overview, Upgrade};
 use crate::telemetry::health::Severity;
 
+use super::bodies::cluster::{
+    ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, FormatUpgrade, HealthFinding,
+    LeadershipTransfer, StateChecksum, UpgradeBlocker, Worker,
+};
 use super::request::error::{ApiError, Result};
 use super::request::{Answer, Call};
 
@@ -31,7 +34,7 @@ pub async fn nodes(call: Call) -> Result<Answer> {
 pub async fn transfer(call: Call) -> Result<Answer> {
     let to = named(&call, "to")?;
     let leader = call.service.transfer_leadership(&call.caller, to).await?;
-    Ok(Answer::json(StatusCode::OK, &json!({ "leader": leader })))
+    Ok(Answer::json(StatusCode::OK, &LeadershipTransfer { leader }))
 }
 
 /// `POST /hearth/v1/cluster/drain`
@@ -74,7 +77,7 @@ fn number(call: &Call, text: &str) -> Result<u64> {
         .map_err(|_| ApiError::illegal("A node is named by its number", &call.path))
 }
 
-fn whole(overview: &Overview, verdict: &Verdict) -> Value {
+fn whole(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
     let voters = |voter: bool| {
         overview
             .members
@@ -88,44 +91,42 @@ fn whole(overview: &Overview, verdict: &Verdict) -> Value {
         .iter()
         .find(|member| member.place == Some(1))
         .map(|member| member.uuid.to_string());
-    json!({
-        "clusterId": overview.cluster.to_string(),
-        "nodeId": overview.asked,
-        "state": overview.role,
-        "term": overview.term,
-        "leader": overview.leader,
-        "voters": voters(true),
-        "learners": voters(false),
-        "senior": senior,
-        "committed": overview.committed,
-        "applied": overview.applied,
-        "format": overview.format,
-        "nextFormat": overview.next_format().map(next_format),
-        "nodes": members(overview),
-        "health": health(verdict),
-        "workers": workers(overview),
-    })
+    ClusterStatus {
+        cluster_id: overview.cluster.to_string(),
+        node_id: overview.asked,
+        state: overview.role.clone(),
+        term: overview.term,
+        leader: overview.leader,
+        voters: voters(true),
+        learners: voters(false),
+        senior,
+        committed: overview.committed,
+        applied: overview.applied,
+        format: overview.format,
+        next_format: overview.next_format().map(next_format),
+        nodes: members(overview),
+        health: health(verdict),
+        workers: workers(overview),
+    }
 }
 
-fn health(verdict: &Verdict) -> Value {
-    let finding = |problem: &Problem| {
-        json!({
-            "check": problem.finding.check,
-            "severity": problem.finding.severity.name(),
-            "node": problem.node.as_ref().map(|(id, _)| id),
-            "message": problem.text(),
-        })
+fn health(verdict: &Verdict) -> ClusterHealth {
+    let finding = |problem: &Problem| HealthFinding {
+        check: problem.finding.check.clone(),
+        severity: problem.finding.severity.name(),
+        node: problem.node.as_ref().map(|(id, _)| *id),
+        message: problem.text(),
     };
-    json!({
-        "status": verdict.severity().map_or("ok", Severity::name),
-        "healthy": verdict.is_healthy(),
-        "summary": verdict.headline(),
-        "findings": verdict.problems.iter().map(finding).collect::<Value>(),
-    })
+    ClusterHealth {
+        status: verdict.severity().map_or("ok", Severity::name),
+        healthy: verdict.is_healthy(),
+        summary: verdict.headline(),
+        findings: verdict.problems.iter().map(finding).collect(),
+    }
 }
 
 /// The background tasks of all nodes that have answered.
-fn workers(overview: &Overview) -> Value {
+fn workers(overview: &Overview) -> Vec<Worker> {
     let workers = overview.members.iter().flat_map(|member| {
         let workers = member.report.iter().flat_map(|report| &report.workers);
         workers.map(|status| worker(member.id, status))
@@ -133,57 +134,64 @@ fn workers(overview: &Overview) -> Value {
     workers.collect()
 }
 
-fn worker(node: u64, status: &WorkerStatus) -> Value {
+fn worker(node: u64, status: &WorkerStatus) -> Worker {
     let (last_error_at, last_error) = status.last_error.clone().unzip();
-    json!({
-        "node": node,
-        "name": status.name,
-        "leaderOnly": status.leader_only,
-        "lastRunDate": status.last_run.map(Timestamp::millis),
-        "failingSinceDate": status.failing_since.map(Timestamp::millis),
-        "lastErrorDate": last_error_at.map(Timestamp::millis),
-        "lastError": last_error,
-    })
+    Worker {
+        node,
+        name: status.name.clone(),
+        leader_only: status.leader_only,
+        last_run_date: status.last_run.map(Timestamp::millis),
+        failing_since_date: status.failing_since.map(Timestamp::millis),
+        last_error_date: last_error_at.map(Timestamp::millis),
+        last_error,
+    }
 }
 
 /// The format that follows, and what it waits for.
-fn next_format(upgrade: Upgrade) -> Value {
-    let waits_for = upgrade.waits_for.into_iter();
-    let waits_for: Vec<Value> = waits_for
-        .map(|(id, why)| json!({ "id": id, "why": why }))
-        .collect();
-    json!({ "format": upgrade.format, "waitsFor": waits_for })
+fn next_format(upgrade: Upgrade) -> FormatUpgrade {
+    let blockers = upgrade.waits_for.into_iter();
+    FormatUpgrade {
+        format: upgrade.format,
+        waits_for: blockers
+            .map(|(id, why)| UpgradeBlocker { id, why })
+            .collect(),
+    }
 }
 
-fn members(overview: &Overview) -> Value {
-    overview
-        .members
-        .iter()
-        .map(|member| entity(overview.leader, member))
-        .collect()
+fn members(overview: &Overview) -> ClusterMembers {
+    let members = overview.members.iter();
+    ClusterMembers(
+        members
+            .map(|member| entity(overview.leader, member))
+            .collect(),
+    )
 }
 
-fn entity(leader: Option<u64>, member: &MemberStatus) -> Value {
+fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
     let report = member.report.as_ref();
-    json!({
-        "id": member.id,
-        "uuid": member.uuid.to_string(),
-        "address": member.address,
-        "host": member.host,
-        "place": member.place,
-        "incarnation": member.incarnation,
-        "joinedTime": member.joined.map(Timestamp::millis),
-        "voter": member.voter,
-        "leader": leader == Some(member.id),
-        "senior": member.place == Some(1),
-        "up": member.place.is_some(),
-        "reachable": report.is_some(),
-        "draining": report.map(|report| report.draining),
-        "lastLog": report.map(|report| report.last_log),
-        "applied": report.map(|report| report.applied),
-        "lag": report.map(|report| report.lag),
-        "version": report.map(|report| &report.version),
-        "formats": report.map(|report| report.formats),
-        "checksum": report.and_then(|report| report.checksum.as_ref()).map(|(index, sum)| json!({ "index": index, "value": HEXLOWER.encode(sum) })),
-    })
+    let checksum = report.and_then(|report| report.checksum.as_ref());
+    ClusterMember {
+        id: member.id,
+        uuid: member.uuid.to_string(),
+        address: member.address.clone(),
+        host: member.host.clone(),
+        place: member.place,
+        incarnation: member.incarnation,
+        joined_time: member.joined.map(Timestamp::millis),
+        voter: member.voter,
+        leader: leader == Some(member.id),
+        senior: member.place == Some(1),
+        up: member.place.is_some(),
+        reachable: report.is_some(),
+        draining: report.map(|report| report.draining),
+        last_log: report.map(|report| report.last_log),
+        applied: report.map(|report| report.applied),
+        lag: report.map(|report| report.lag),
+        version: report.map(|report| report.version.clone()),
+        formats: report.map(|report| report.formats),
+        checksum: checksum.map(|(index, sum)| StateChecksum {
+            index: *index,
+            value: HEXLOWER.encode(sum),
+        }),
+    }
 }

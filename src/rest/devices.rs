@@ -1,13 +1,13 @@
 //! The devices of a user, in JSON: `/hearth/v1/users/{username}/devices`.
 
 use actix_web::http::StatusCode;
-use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::bodies::DateTime;
+use super::bodies::devices::{self as body, Devices};
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, Call, DONE};
 use super::users::{local, not_found, unknown};
-use crate::base::clock::Timestamp;
 use crate::state::State;
 use crate::state::devices::Device;
 
@@ -18,8 +18,8 @@ pub async fn list(call: Call) -> Result<Answer> {
         return Err(unknown(call.param(0)));
     }
     let devices = state.devices.of(&name).iter();
-    let devices: Vec<Value> = devices.map(|one| entity(&state, &name, one)).collect();
-    Ok(Answer::json(StatusCode::OK, &json!({ "devices": devices })))
+    let devices = devices.map(|one| entity(&state, &name, one)).collect();
+    Ok(Answer::json(StatusCode::OK, &Devices { devices }))
 }
 
 /// `DELETE /hearth/v1/users/{username}/devices`
@@ -42,16 +42,16 @@ async fn end(call: &Call, device: Option<Uuid>) -> Result<Answer> {
     Ok(DONE)
 }
 
-fn entity(state: &State, username: &str, device: &Device) -> Value {
+fn entity(state: &State, username: &str, device: &Device) -> body::Device {
     let mut sessions = state.sessions.of(username);
     let session = sessions.find(|one| one.serial == device.session);
-    json!({
-        "id": device.id.to_string(),
-        "software": device.software,
-        "name": device.name,
-        "firstLogin": device.first_login.to_stamp(),
-        "lastLogin": device.last_login.to_stamp(),
-        "tokenUntil": device.token_ends().map(Timestamp::to_stamp),
-        "session": session.map(|session| session.jid.to_string()),
-    })
+    body::Device {
+        id: device.id.to_string(),
+        software: device.software.as_deref().map(str::to_owned),
+        name: device.name.as_deref().map(str::to_owned),
+        first_login: DateTime(device.first_login),
+        last_login: DateTime(device.last_login),
+        token_until: device.token_ends().map(DateTime),
+        session: session.map(|session| session.jid.to_string()),
+    }
 }

@@ -4,35 +4,28 @@ use std::pin::pin;
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-use serde::Deserialize;
-use serde_json::json;
 use tokio::time::timeout;
 
+use super::bodies::directory::{DirectoryCheck, DirectoryLogin};
 use super::keys::read;
 use super::request::error::Result;
 use super::request::{Answer, Call};
-use crate::base::secrets::Secret;
 
 /// How often a request says that it still gets on.
 const GETS_ON: Duration = Duration::from_secs(5);
 
-/// Somebody who should be able to log in.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Login {
-    username: String,
-    password: Secret,
-}
-
 /// `POST /hearth/v1/directory/check`
 pub async fn check(call: Call) -> Result<Answer> {
-    let login: Option<Login> = match call.body.is_empty() {
+    let login: Option<DirectoryLogin> = match call.body.is_empty() {
         true => None,
         false => read(&call)?,
     };
     let login = login.map(|login| (login.username, login.password));
     let check = call.service.check_directory(&call.caller, login).await?;
-    let answer = json!({ "good": check.is_good(), "steps": check.steps });
+    let answer = DirectoryCheck {
+        good: check.is_good(),
+        check,
+    };
     Ok(Answer::json(StatusCode::OK, &answer))
 }
 
@@ -45,7 +38,7 @@ pub async fn renew(call: Call) -> Result<Answer> {
     let mut renewal = pin!(renewal);
     loop {
         match timeout(GETS_ON, &mut renewal).await {
-            Ok(summary) => return Ok(Answer::json(StatusCode::OK, &json!(summary?))),
+            Ok(summary) => return Ok(Answer::json(StatusCode::OK, &summary?)),
             Err(_) => call.deadline.put_off(),
         }
     }

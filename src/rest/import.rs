@@ -2,7 +2,6 @@
 
 use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER_PERMISSIVE;
-use serde_json::Value;
 
 use super::request::error::{ApiError, Result};
 use super::request::{Answer, Call};
@@ -20,8 +19,7 @@ pub async fn take(call: Call) -> Result<Answer> {
     let taken = call
         .service
         .import(&call.caller, &mut import, lines, got_on);
-    let done = serde_json::to_value(taken.await?).unwrap_or(Value::Null);
-    Ok(Answer::json(StatusCode::OK, &done))
+    Ok(Answer::json(StatusCode::OK, &taken.await?))
 }
 
 fn import(call: &Call) -> Result<Import> {

@@ -3,57 +3,33 @@
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
 
+use super::bodies::DateTime;
+use super::bodies::keys::{
+    ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, RateLimit, SecretRotation,
+};
+use super::bodies::rights::Grant;
 use super::entities::json_text;
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, Call, DONE};
 use super::rights;
 use crate::actions::{Invalid, ServiceError};
 use crate::base::clock::Timestamp;
-use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
 use crate::state::Refusal;
 use crate::state::keys::Key;
 use crate::state::rights::{Rate, Rights};
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Body {
-    name: Option<String>,
-    scopes: Vec<String>,
-    /// A date, or null for a key that does not end. Whoever wants that must say so.
-    expires: Value,
-    #[serde(default)]
-    addresses: Vec<String>,
-    rate: Option<RateBody>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RateBody {
-    requests: u32,
-    seconds: u32,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Rotation {
-    /// For how many seconds the old secret still counts.
-    overlap: u64,
-}
-
 /// `GET /hearth/v1/keys`
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
-    let keys: Vec<Value> = state
+    let keys = state
         .keys
         .iter()
         .map(|(name, key)| entity(name, key))
         .collect();
-    Ok(Answer::json(StatusCode::OK, &json!({ "keys": keys })))
+    Ok(Answer::json(StatusCode::OK, &ApiKeys { keys }))
 }
 
 /// `GET /hearth/v1/keys/{name}`
@@ -72,7 +48,7 @@ pub async fn own(call: Call) -> Result<Answer> {
 
 /// `POST /hearth/v1/keys`
 pub async fn create(call: Call) -> Result<Answer> {
-    let body: Body = read(&call)?;
+    let body: ApiKeyRequest = read(&call)?;
     let name = body.name.clone().unwrap_or_default();
     let rights = allowed(body, &name)?;
     let created = call.service.create_key(&call.caller, &name, rights);
@@ -82,7 +58,7 @@ pub async fn create(call: Call) -> Result<Answer> {
 
 /// `PUT /hearth/v1/keys/{name}`
 pub async fn update(call: Call) -> Result<Answer> {
-    let (body, name): (Body, _) = (read(&call)?, call.param(0));
+    let (body, name): (ApiKeyRequest, _) = (read(&call)?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
         return Err(ApiError::illegal("A key keeps its name", name));
     }
@@ -108,7 +84,7 @@ pub async fn delete(call: Call) -> Result<Answer> {
 
 /// `POST /hearth/v1/keys/{name}/rotate`
 pub async fn rotate(call: Call) -> Result<Answer> {
-    let (Rotation { overlap }, name) = (read(&call)?, call.param(0));
+    let (SecretRotation { overlap }, name) = (read(&call)?, call.param(0));
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_key(&call.caller, name, overlap).await;
     let secret = rotated.map_err(|error| refused(error, name))?;
@@ -126,33 +102,34 @@ pub fn read<T: DeserializeOwned>(call: &Call) -> Result<T> {
     serde_json::from_str(&text).map_err(|error| bad(error.to_string()))
 }
 
-fn allowed(body: Body, name: &str) -> Result<Rights> {
+fn allowed(body: ApiKeyRequest, name: &str) -> Result<Rights> {
     let rate = body.rate;
     Ok(Rights {
-        rate: rate.map(|RateBody { requests, seconds }| Rate { requests, seconds }),
+        rate: rate.map(|RateLimit { requests, seconds }| Rate { requests, seconds }),
         ..rights::parse(&body.scopes, &body.expires, &body.addresses, name)?
     })
 }
 
-fn entity(name: &str, key: &Key) -> Value {
+fn entity(name: &str, key: &Key) -> ApiKey {
     let rate = key.rights.rate;
-    let rate =
-        rate.map(|Rate { requests, seconds }| json!({ "requests": requests, "seconds": seconds }));
-    let overlap = key.overlap(Timestamp::now());
-    let mut entity = rights::entity(&key.rights);
-    entity["name"] = name.into();
-    entity["rate"] = rate.into();
-    entity["created"] = key.created.to_stamp().into();
-    entity["used"] = key.used.map(Timestamp::to_stamp).into();
-    entity["assistant"] = key.by.as_ref().map(Localpart::as_str).into();
-    entity["paused"] = key.is_paused.into();
-    entity["oldSecretUntil"] = overlap.map(Timestamp::to_stamp).into();
-    entity
+    ApiKey {
+        name: name.to_owned(),
+        grant: Grant::from(&key.rights),
+        rate: rate.map(|Rate { requests, seconds }| RateLimit { requests, seconds }),
+        created: DateTime(key.created),
+        used: key.used.map(DateTime),
+        assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
+        paused: key.is_paused,
+        old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
+    }
 }
 
 /// The only answers that have the secret.
-fn shown(name: &str, secret: &Secret) -> Value {
-    json!({ "name": name, "key": secret.expose() })
+fn shown(name: &str, secret: &Secret) -> ApiKeySecret {
+    ApiKeySecret {
+        name: name.to_owned(),
+        key: secret.expose().to_owned(),
+    }
 }
 
 fn absent(name: &str) -> ApiError {

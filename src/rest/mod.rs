@@ -4,6 +4,7 @@
 //! in the same order and calls the handler of its route. A handler reads the body, calls an action,
 //! maps its errors, and answers. There is one file of handlers for each resource.
 
+pub mod bodies;
 pub mod entities;
 mod openapi;
 pub mod request;

@@ -1,8 +1,8 @@
 //! The data of a person: handing it out, and erasing it.
 
 use actix_web::http::StatusCode;
-use serde_json::json;
 
+use super::bodies::privacy::PersonalDataCounts;
 use super::request::error::{Result, map};
 use super::request::{Answer, Call};
 use super::users::{local, not_found, unknown};
@@ -42,15 +42,15 @@ fn absent(error: ServiceError, call: &Call) -> super::request::error::ApiError {
 }
 
 fn answer(of: &Belongings) -> Answer {
-    let fields = json!({
-        "contacts": of.contacts,
-        "groups": of.groups,
-        "rooms": of.rooms,
-        "privateElements": of.private_elements,
-        "blocked": of.blocked,
-        "files": of.files,
-        "ownMessages": of.messages.own,
-        "writtenMessages": of.messages.written,
-    });
+    let fields = PersonalDataCounts {
+        contacts: of.contacts,
+        groups: of.groups,
+        rooms: of.rooms,
+        private_elements: of.private_elements,
+        blocked: of.blocked,
+        files: of.files,
+        own_messages: of.messages.own,
+        written_messages: of.messages.written,
+    };
     Answer::json(StatusCode::OK, &fields)
 }

@@ -2,9 +2,9 @@
 
 use actix_web::http::StatusCode;
 use chrono::DateTime;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use super::bodies::rights::{Grant, RightsList, RightsRequest, UserRights};
 use super::keys;
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, Call, DONE};
@@ -14,28 +14,13 @@ use crate::base::clock::Timestamp;
 use crate::base::scopes::Scope;
 use crate::state::rights::Rights;
 
-/// What somebody is made: an administrator, or an assistant with these scopes.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Body {
-    #[serde(default)]
-    administrator: bool,
-    #[serde(default)]
-    scopes: Vec<String>,
-    #[serde(default)]
-    expires: Value,
-    #[serde(default)]
-    addresses: Vec<String>,
-}
-
 /// `GET /hearth/v1/rights`
 pub async fn list(call: Call) -> Result<Answer> {
     let (state, domain) = (call.state().await?, call.service.domain());
-    let of = |name: String, is_admin: bool, rights: &Rights| {
-        let mut entity = entity(rights);
-        entity["username"] = name.into();
-        entity["administrator"] = is_admin.into();
-        entity
+    let of = |username: String, administrator: bool, rights: &Rights| UserRights {
+        username,
+        administrator,
+        grant: Grant::from(rights),
     };
     let administrators = state.properties.admins(domain).map(|jid| {
         let user = jid.local_user(domain);
@@ -44,13 +29,13 @@ pub async fn list(call: Call) -> Result<Answer> {
     });
     let assistants = state.users.assistants();
     let assistants = assistants.map(|(name, rights)| of(name.to_string(), false, rights));
-    let all: Vec<Value> = administrators.chain(assistants).collect();
-    Ok(Answer::json(StatusCode::OK, &json!({ "rights": all })))
+    let rights = administrators.chain(assistants).collect();
+    Ok(Answer::json(StatusCode::OK, &RightsList { rights }))
 }
 
 /// `PUT /hearth/v1/users/{username}/rights`
 pub async fn give(call: Call) -> Result<Answer> {
-    let (body, given): (Body, _) = (keys::read(&call)?, call.param(0));
+    let (body, given): (RightsRequest, _) = (keys::read(&call)?, call.param(0));
     let (name, caller) = (local(&call, unknown)?, &call.caller);
     let done = if !body.administrator {
         let rights = parse(&body.scopes, &body.expires, &body.addresses, given)?;
@@ -111,14 +96,5 @@ pub fn parse(
         expires,
         addresses: addresses.join(", "),
         rate: None,
-    })
-}
-
-pub fn entity(rights: &Rights) -> Value {
-    let addresses = rights.addresses.split(", ").filter(|one| !one.is_empty());
-    json!({
-        "scopes": rights.scopes.iter().map(ToString::to_string).collect::<Vec<_>>(),
-        "expires": rights.expires.map(Timestamp::to_stamp),
-        "addresses": addresses.collect::<Vec<_>>(),
     })
 }

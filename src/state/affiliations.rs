@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::base::groupjid;
@@ -17,7 +18,9 @@ pub const AFFILIATES_MAX: usize = 20_000;
 /// What somebody is to a room, whether inside or not.
 ///
 /// If a user has one and a group of the user another, the first in this order counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Affiliation {
     Owner,
     Admin,

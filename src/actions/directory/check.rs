@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::bind::{Verdict, bind};
@@ -20,12 +21,13 @@ const NAMED_MAX: usize = 3;
 const VIA: &str = "directory check";
 
 /// What came of a check. It ends with the first step that fails.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Check {
     pub steps: Vec<Step>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "DirectoryCheckStep")]
 pub struct Step {
     pub step: &'static str,
     pub good: bool,

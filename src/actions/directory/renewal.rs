@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::guard::is_odd;
@@ -34,8 +35,9 @@ const REMOVED_MAX: usize = 1000;
 const UNCONFIRMED_RENAMES: usize = 3;
 
 /// What came of a renewal.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "DirectorySyncResult")]
 pub struct Summary {
     /// How many people the directory has.
     pub people: usize,

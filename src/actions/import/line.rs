@@ -2,6 +2,7 @@
 //!
 //! Names and addresses are texts here: whoever takes a line in has to check them.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::base::clock::Timestamp;
@@ -14,7 +15,7 @@ use crate::state::rosters::Subscription;
 
 /// One thing. Those that others need come first: the directory, services, accounts, nodes, all else that belongs to
 /// accounts, groups, rooms, messages by time, properties.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Line {
     /// The first line of an import.
@@ -46,7 +47,7 @@ pub enum Line {
 }
 
 /// What the other server stored about an account that it did not own, such as an LDAP user.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AccountExtras {
     pub username: String,
     pub properties: Vec<(String, String)>,
@@ -54,21 +55,21 @@ pub struct AccountExtras {
 }
 
 /// The shared roster settings of a group that the other server did not own, such as an LDAP group.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GroupSharing {
     pub name: String,
     pub shared: bool,
     pub sharing: Sharing,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Directory {
     /// The properties `ldap.*`.
     pub settings: Vec<Property>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Beginning {
     /// What is imported, such as the name of a file.
@@ -81,14 +82,14 @@ pub struct Beginning {
     pub about: Vec<String>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ending {
     /// What has come over, for the audit log.
     pub about: Vec<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChatService {
     /// The labels before the domain.
     pub name: String,
@@ -96,7 +97,7 @@ pub struct ChatService {
     pub hidden: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Account {
     pub username: String,
     /// For each SCRAM mechanism that the account can use. Without any, nobody can log in.
@@ -111,13 +112,13 @@ pub struct Account {
 }
 
 /// XML that belongs to an account.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Document {
     pub username: String,
     pub xml: String,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Node {
     /// The user whose node it is. The others are those of the whole server.
     pub username: Option<String>,
@@ -132,7 +133,7 @@ pub struct Node {
     pub items: Vec<Item>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Item {
     pub id: String,
     /// An element, or nothing.
@@ -143,19 +144,19 @@ pub struct Item {
 }
 
 /// When a user was online last.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Seen {
     pub username: String,
     pub at: Timestamp,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Blocks {
     pub username: String,
     pub jids: Vec<String>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Roster {
     pub username: String,
     pub contacts: Vec<Contact>,
@@ -163,7 +164,7 @@ pub struct Roster {
     pub requests: Vec<(String, String)>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Contact {
     pub jid: String,
     pub nickname: Option<String>,
@@ -176,7 +177,7 @@ pub struct Contact {
     pub approved: bool,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
     pub name: String,
     pub description: Option<String>,
@@ -189,14 +190,14 @@ pub struct Group {
     pub members: Vec<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomName {
     /// The labels before the domain.
     pub service: String,
     pub room: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Room {
     #[serde(flatten)]
     pub name: RoomName,
@@ -208,13 +209,13 @@ pub struct Room {
 }
 
 /// The vCard of a room, mostly for its picture.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomVcard {
     pub room: RoomName,
     pub xml: String,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Subject {
     pub text: String,
     pub at: Option<Timestamp>,
@@ -222,7 +223,7 @@ pub struct Subject {
     pub by: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Affiliated {
     /// The JID of a user or of a group.
     pub jid: String,
@@ -231,7 +232,7 @@ pub struct Affiliated {
     pub nickname: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Message {
     pub at: Timestamp,
     /// In a room: the occupant, or the sender's real address if he has gone without a nickname.
@@ -244,7 +245,7 @@ pub struct Message {
     pub said_by: Option<String>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Property {
     pub key: String,
     pub value: String,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Fates;
@@ -26,8 +27,9 @@ pub enum Fate {
 }
 
 /// What became of all things of one kind.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(rename = "ImportTally")]
 pub struct Tally {
     pub new: u64,
     pub same: u64,
@@ -43,8 +45,9 @@ pub struct Tally {
 }
 
 /// What became of the lines of a request, by their kinds.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
+#[schemars(rename = "ImportResult")]
 pub struct Done {
     pub kinds: BTreeMap<String, Tally>,
     /// How many messages of this import are in the archive.

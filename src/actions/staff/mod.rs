@@ -8,6 +8,7 @@ mod plan;
 mod words;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::base::scopes::{Area, Scope};
@@ -79,7 +80,7 @@ pub struct Rules {
 }
 
 /// What was done, or would be.
-#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Taken {
     pub created: Vec<String>,
     pub changed: Vec<Changed>,
@@ -95,7 +96,7 @@ pub struct Taken {
 }
 
 /// Results of a list that are no failures, but that the caller may not expect.
-#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Notices {
     /// Users who are listed as active, but whose accounts remain locked.
     #[serde(default)]
@@ -107,14 +108,16 @@ pub struct Notices {
     pub new_groups: Vec<String>,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CsvChangedUser")]
 pub struct Changed {
     pub username: String,
     /// What is new, in words.
     pub changes: Vec<String>,
 }
 
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "CsvRefusedRow")]
 pub struct Refused {
     pub line: u64,
     pub username: String,

@@ -6,6 +6,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::ops::RangeInclusive;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq;
 
@@ -18,7 +19,7 @@ const SALT: RangeInclusive<usize> = 1..=64;
 const ITERATIONS: RangeInclusive<u32> = 1..=1_000_000;
 
 /// Salt, iterations and the two keys. They can check a password but do not reveal it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "Unchecked")]
 pub struct Credential {
     iterations: u32,
@@ -199,7 +200,7 @@ fn prepare(password: &str) -> Cow<'_, str> {
 }
 
 /// A credential before its parts are checked.
-#[derive(Deserialize)]
+#[derive(Deserialize, JsonSchema)]
 struct Unchecked {
     iterations: u32,
     salt_size: u8,

@@ -22,6 +22,7 @@ use crate::base::secrets::Secret;
 
 use columns::{Column, Columns};
 pub use passwords::MadeUp;
+pub use preview::SampleRow;
 use row::{Findings, clean};
 pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
 

@@ -1,5 +1,6 @@
 //! Describes how a file was read, so that a wrong guess shows before anything is changed.
 
+use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::actions::staff::Person;
@@ -10,7 +11,8 @@ use super::Staff;
 const SAMPLE_ROWS: usize = 3;
 
 /// A row as it was read, without its password.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+#[schemars(rename = "CsvSampleRow")]
 pub struct SampleRow {
     pub line: u64,
     pub username: String,

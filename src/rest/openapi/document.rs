@@ -6,8 +6,9 @@ use serde_json::{Map, Value, json};
 
 use super::operation::operation;
 use super::reference::{Text, texts};
-use super::userservice;
-use crate::rest::entities;
+use super::schemas::Schemas;
+use super::{headers, userservice};
+use crate::rest::entities::{self, Admins, Entity, Members, Outcasts, Owners};
 use crate::rest::routes::{Base, Route};
 use crate::rest::server::auth::Kinds;
 
@@ -22,6 +23,8 @@ pub struct Subject {
     pub base: Base,
     /// The credentials that are accepted.
     pub kinds: Kinds,
+    /// The schemas of the JSON bodies that operations have referred to so far.
+    pub schemas: Schemas,
     texts: HashMap<&'static str, Text>,
 }
 
@@ -30,6 +33,7 @@ impl Subject {
         Self {
             base,
             kinds,
+            schemas: Schemas::new(),
             texts: texts(base),
         }
     }
@@ -60,6 +64,7 @@ impl Subject {
 
     pub fn document(&self) -> Value {
         let [title, server, _] = self.names();
+        let paths = self.paths(); // first, because it collects the schemas
         json!({
             "openapi": VERSION,
             "info": {
@@ -69,8 +74,12 @@ impl Subject {
             },
             "servers": [{ "url": server }],
             "tags": self.tags(),
-            "paths": self.paths(),
-            "components": { "schemas": self.schemas(), "securitySchemes": schemes(self.kinds) },
+            "paths": paths,
+            "components": {
+                "schemas": self.components(),
+                "headers": headers::components(),
+                "securitySchemes": schemes(self.kinds),
+            },
         })
     }
 
@@ -98,19 +107,23 @@ impl Subject {
         self.routes().map(operations).chain(old).collect()
     }
 
-    fn schemas(&self) -> Map<String, Value> {
+    fn components(&self) -> Map<String, Value> {
         let schemas = match self.base {
             Base::Openfire => entities::schemas(),
             Base::Hearth => entities::own_schemas(),
         };
         let described = |(name, schema)| (str::to_owned(name), self.described(name, schema));
-        schemas.into_iter().map(described).collect()
+        let entities = schemas.into_iter().map(described);
+        entities.chain(self.schemas.take()).collect()
     }
 
     /// The schema with what the reference says, and with an example of each field.
     fn described(&self, name: &str, mut schema: Value) -> Value {
         if name == "User" {
             schema["properties"]["password"]["writeOnly"] = true.into(); // in no answer
+        }
+        if name == Members::NAME {
+            add_other_affiliations(&mut schema);
         }
         let Some(text) = self.text(&format!("## {name}")) else {
             return schema;
@@ -122,6 +135,20 @@ impl Subject {
             schema["properties"][field]["example"] = example.clone();
         }
         schema
+    }
+}
+
+/// One path serves all four affiliation lists of a room, and generated clients know its body as
+/// `Members`. So that schema also has the fields of the other three.
+fn add_other_affiliations(members: &mut Value) {
+    members["description"] =
+        "The users and groups with one affiliation. The field, and the XML root \
+                              element, are named like the affiliation in the path."
+            .into();
+    for other in [Owners::schema(), Admins::schema(), Outcasts::schema()] {
+        for (name, field) in other["properties"].as_object().into_iter().flatten() {
+            members["properties"][name] = field.clone();
+        }
     }
 }
 

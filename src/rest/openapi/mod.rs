@@ -1,11 +1,15 @@
 //! The OpenAPI documents, written from the routes that serve, and the page that shows them. They are
 //! the reference of the API: there is one for Openfire's and one for what only Hearth has.
 
+mod callback;
+mod content;
 mod document;
+mod headers;
 mod operation;
 mod page;
 mod parts;
 mod reference;
+mod schemas;
 #[cfg(test)]
 mod tests;
 mod userservice;

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::document::{BASIC, SECRET, Subject};
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
-use crate::rest::entities::{self, Entity, ErrorBody};
+use super::{callback, content, headers};
 use crate::rest::routes::{Access, Endpoint, Gives, Route, Takes};
 use crate::rest::server::auth::Kinds;
 
@@ -25,6 +25,7 @@ pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value
         .filter(|text| !text.is_empty());
     let parameters: Vec<Value> = path_parameters(route)
         .chain(endpoint.parameters().map(query_parameter))
+        .chain(headers::parameters(route, endpoint))
         .collect();
     let mut operation = json!({
         "tags": [endpoint.section.heading],
@@ -32,11 +33,21 @@ pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value
         "description": about.collect::<Vec<_>>().join("\n\n"),
         "operationId": id(route, endpoint),
         "parameters": parameters,
-        "responses": responses(subject, endpoint, text),
+        "responses": responses(subject, route, endpoint, text),
         "security": security(endpoint.access, subject.kinds),
     });
-    if let Some(content) = taken(endpoint.takes, text) {
-        operation["requestBody"] = json!({ "required": true, "content": content });
+    if let Some(content) = content::request(&subject.schemas, endpoint.takes, text) {
+        let is_optional = matches!(
+            endpoint.takes,
+            Takes::Json {
+                is_required: false,
+                ..
+            }
+        );
+        operation["requestBody"] = json!({ "required": !is_optional, "content": content });
+    }
+    if route.path == "/webhooks" && endpoint.method == Method::POST {
+        operation["callbacks"] = callback::delivery(&subject.schemas);
     }
     operation
 }
@@ -73,79 +84,48 @@ fn security(access: Access, kinds: Kinds) -> Value {
     }
 }
 
-fn taken(takes: Takes, text: Option<&Text>) -> Option<Value> {
-    match takes {
-        Takes::Nothing => None,
-        Takes::Entity(name) | Takes::Bulk(name) => Some(entity(name)),
-        Takes::Vcard => Some(vcard()),
-        Takes::Json => {
-            let mut content = json!({ "schema": {} });
-            if let Some(example) = text.and_then(|text| text.example.as_ref()) {
-                content["example"] = example.clone();
-            }
-            Some(json!({ "application/json": content }))
-        }
-        Takes::Table => {
-            let example = "username,name,password,groups\nmaren,Maren Vogt,s3cret-9,Night Shift\n";
-            let schema = json!({ "type": "string" });
-            Some(json!({ "text/csv": { "schema": schema, "example": example } }))
-        }
-        Takes::Upload => {
-            let line = r#"{"method":"PUT","path":"users/mira","body":{"name":"Mira Vogt"}}"#;
-            let schema = json!({ "type": "string" });
-            Some(json!({
-                "application/x-ndjson": { "schema": schema, "example": format!("{line}\n") },
-                "text/csv": { "schema": schema },
-            }))
-        }
-        Takes::Lines => Some(json!({ "application/x-ndjson": { "schema": {} } })),
-    }
-}
-
-/// An entity in both formats.
-fn entity(name: &str) -> Value {
-    let schema = json!({ "schema": entities::reference(name) });
-    json!({ "application/json": schema, "application/xml": schema })
-}
-
-fn vcard() -> Value {
-    json!({ "application/xml": {
-        "schema": { "type": "string", "description": "A vCard (XEP-0054)" },
-        "example": "<vCard xmlns=\"vcard-temp\"><FN>Mira Holt</FN></vCard>",
-    } })
-}
-
-fn responses(subject: &Subject, endpoint: &Endpoint, text: Option<&Text>) -> Map<String, Value> {
-    let mut success = json!({ "description": reason(endpoint.success) });
-    match endpoint.gives {
-        Gives::Nothing => {}
-        Gives::Entity(name) => success["content"] = entity(name),
-        Gives::Vcard => success["content"] = vcard(),
-        Gives::Own => success["content"] = json!({ "*/*": { "schema": {} } }),
-    }
+fn responses(
+    subject: &Subject,
+    route: &Route,
+    endpoint: &Endpoint,
+    text: Option<&Text>,
+) -> Map<String, Value> {
     let mut responses = Map::new();
-    responses.insert(endpoint.success.to_string(), success);
+    let mut add = |status: u16, description: &str, content: Option<Value>| {
+        let mut response = json!({ "description": description });
+        if let Some(content) = content {
+            response["content"] = content;
+        }
+        let headers = headers::of_response(endpoint, status);
+        if !headers.is_empty() {
+            response["headers"] = headers.into();
+        }
+        responses.insert(status.to_string(), response);
+    };
+    let success = content::success(&subject.schemas, endpoint.gives);
+    add(endpoint.success, reason(endpoint.success), success);
     if matches!(endpoint.gives, Gives::Vcard) {
-        responses.insert("204".into(), json!({ "description": "There is none" }));
+        add(204, "There is none", None);
+    }
+    if endpoint.is_read() && headers::is_conditional(route, endpoint) {
+        add(304, reason(304), None);
     }
     let section = subject.text(&format!("# {}", endpoint.section.heading));
-    let refusal = |status: u16| {
+    for status in refusals(route, endpoint) {
         let errors = |text: &'_ Text| text.errors.get(&status).cloned();
         let errors = text.and_then(errors).or_else(|| section.and_then(errors));
         let description = match errors {
             Some(errors) => format!("{}\n{errors}", reason(status)),
             None => reason(status).to_owned(),
         };
-        let content = entity(ErrorBody::NAME);
-        let refusal = json!({ "description": description, "content": content });
-        (status.to_string(), refusal)
-    };
-    responses.extend(refusals(endpoint).into_iter().map(refusal));
+        let content = content::error(&subject.schemas, endpoint.gives, status);
+        add(status, &description, Some(content));
+    }
     responses
 }
 
 /// The statuses of refusal: those of the endpoint, and those of the checks before it.
-pub fn refusals(endpoint: &Endpoint) -> BTreeSet<u16> {
+pub fn refusals(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
     // The target or a parameter cannot be read; a fault of the server; it cannot answer now.
     let mut all = BTreeSet::from([400, 500, 503]);
     all.extend(endpoint.refusals);
@@ -154,6 +134,12 @@ pub fn refusals(endpoint: &Endpoint) -> BTreeSet<u16> {
     }
     if endpoint.method != Method::GET {
         all.insert(422); // an Idempotency-Key that was used before, for something else
+    }
+    if endpoint.can_be_tried {
+        all.extend([409, 413]); // the state refuses the write, or it costs more than a log entry may
+    }
+    if headers::is_conditional(route, endpoint) {
+        all.insert(412);
     }
     if !matches!(endpoint.takes, Takes::Nothing) {
         all.extend([408, 413, 415]);

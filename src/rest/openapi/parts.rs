@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use crate::rest::routes::Parameter;
 
 /// What a name in a path stands for, with an example.
-const NAMES: [(&str, &str, &str); 17] = [
+const NAMES: [(&str, &str, &str); 18] = [
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
     ("groupname", "A group; letter case matters", "Night Shift"),
@@ -24,7 +24,8 @@ const NAMES: [(&str, &str, &str); 17] = [
         "0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50",
     ),
     ("affiliation", "One of the four lists of a room", "members"),
-    ("id", "The number of a node", "3"),
+    ("id", "The `id` of the node or device", "3"),
+    ("file", "The `id` of an uploaded file", "4711"),
     ("name", "An API key", "portal"),
     ("webhook", "The `id` of a webhook", "1048640"),
     ("quota", "A quota, as `GET /quotas` lists it", "rooms"),

@@ -75,7 +75,7 @@ fn the_reference_is_about_what_there_is() {
         for route in routes(base) {
             for endpoint in route.endpoints {
                 let heading = format!("## {} {}", endpoint.method, route.path);
-                let possible = refusals(endpoint);
+                let possible = refusals(route, endpoint);
                 for status in text(heading.clone()).errors.keys() {
                     assert!(possible.contains(status), "{heading}: {status}");
                 }
@@ -90,6 +90,34 @@ fn the_reference_is_about_what_there_is() {
             }
         }
         assert!(texts.is_empty(), "{:?}", texts.keys());
+    }
+}
+
+/// A second text under the same heading would hide the first.
+#[test]
+fn no_heading_of_the_reference_is_repeated() {
+    for base in Base::ALL {
+        let mut seen = BTreeSet::new();
+        for (heading, _) in reference::blocks(base) {
+            assert!(seen.insert(heading), "{heading}");
+        }
+    }
+}
+
+/// Otherwise one schema would replace the other, or get a number that depends on the order of routes.
+#[test]
+fn no_two_schemas_have_the_same_name() {
+    let subject = Subject::new(Base::Hearth, Kinds::Both);
+    for route in routes(Base::Hearth) {
+        for endpoint in route.endpoints {
+            operation::operation(&subject, route, endpoint);
+        }
+    }
+    let entities = crate::rest::entities::own_schemas().into_iter();
+    let mut seen: BTreeSet<String> = entities.map(|(name, _)| name.to_owned()).collect();
+    for (name, _) in subject.schemas.take() {
+        assert!(!name.ends_with(|c: char| c.is_ascii_digit()), "{name}");
+        assert!(seen.insert(name.clone()), "{name}");
     }
 }
 
@@ -155,7 +183,9 @@ fn errors_are_described_with_their_body() {
         for (status, response) in operation["responses"].as_object().unwrap() {
             let error = response["content"]["application/json"]["schema"]["$ref"]
                 == "#/components/schemas/ErrorBody";
-            assert_eq!(error, !status.starts_with('2'), "{method} {path} {status}");
+            // The 410 of the change feed has more fields, and a schema of its own.
+            let is_expected = status.starts_with(['4', '5']) && status != "410";
+            assert_eq!(error, is_expected, "{method} {path} {status}");
         }
     }
     let put = &value["paths"]["/restapi/v1/system/properties/{propertyKey}"]["put"]["responses"];
@@ -168,8 +198,8 @@ fn errors_are_described_with_their_body() {
     assert_eq!(
         statuses,
         [
-            "200", "400", "401", "403", "404", "408", "409", "413", "415", "422", "429", "500",
-            "503"
+            "200", "400", "401", "403", "404", "408", "409", "412", "413", "415", "422", "429",
+            "500", "503"
         ]
     );
 }

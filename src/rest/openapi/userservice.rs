@@ -4,6 +4,7 @@
 use serde_json::{Map, Value, json};
 
 use super::document::Subject;
+use super::headers;
 use super::parts::{query_parameter, reason};
 use crate::rest::routes::Parameter;
 use crate::rest::userservice::TYPES;
@@ -68,10 +69,13 @@ fn responses() -> Map<String, Value> {
             _ => "<error>IllegalArgumentException</error>",
         };
         let content = json!({ "schema": { "type": "string" }, "example": example });
-        let response = json!({
+        let mut response = json!({
             "description": reason(status),
             "content": { "text/xml": content },
         });
+        if matches!(status, 429 | 503) {
+            response["headers"] = Map::from_iter([headers::reference("Retry-After")]).into();
+        }
         (status.to_string(), response)
     };
     [200, 403, 408, 413, 429, 500, 503]

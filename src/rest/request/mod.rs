@@ -14,6 +14,8 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use bytes::Bytes;
 use futures_util::stream::LocalBoxStream;
+use serde::Serialize;
+use serde_json::json;
 
 use super::entities::{self, BadBody, Entity, Format, Limits, Readable};
 use crate::actions::backup::Download;
@@ -181,12 +183,12 @@ pub enum Answer {
 }
 
 impl Answer {
-    /// For clients of Hearth's own endpoints, which all read JSON.
-    pub fn json(status: StatusCode, value: &serde_json::Value) -> Self {
+    /// For clients of Hearth's own endpoints, which all read JSON. The keys are sorted.
+    pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {
             status,
             content_type: "application/json",
-            bytes: value.to_string().into(),
+            bytes: json!(body).to_string().into(),
         }
     }
 }

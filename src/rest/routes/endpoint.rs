@@ -2,8 +2,10 @@
 
 use actix_web::http::Method;
 use futures_util::future::LocalBoxFuture;
+use schemars::JsonSchema;
 
 use crate::base::scopes::{Area, Scope};
+use crate::rest::bodies::JsonType;
 use crate::rest::entities::Entity;
 use crate::rest::request::error::Result;
 use crate::rest::request::{Answer, Call};
@@ -40,7 +42,10 @@ pub enum Takes {
     /// A vCard (XEP-0054), in XML only.
     Vcard,
     /// JSON only.
-    Json,
+    Json {
+        body: JsonType,
+        is_required: bool,
+    },
     /// Many JSON texts, one on each line.
     Lines,
     /// A table in CSV, as spreadsheets save it.
@@ -58,8 +63,12 @@ pub enum Gives {
     Entity(&'static str),
     /// A vCard (XEP-0054), in XML only.
     Vcard,
-    /// Types of its own, whatever the client likes.
-    Own,
+    /// JSON, whatever the client accepts.
+    Json(JsonType),
+    /// The change feed, as JSON or as server-sent events.
+    Changes,
+    /// A file, whatever the client accepts.
+    Download,
 }
 
 /// A query parameter.
@@ -99,7 +108,10 @@ static PAGES: [Parameter; 5] = [
         "filter",
         "Only items that fit, such as `name=\"Mira Holt\" AND email:example.org`",
     ),
-    string("fields", "Only these fields, with commas between them"),
+    string(
+        "fields",
+        "Only these fields, separated by commas. Others are omitted even if the schema requires them",
+    ),
 ];
 
 /// Endpoints that belong together.
@@ -230,8 +242,12 @@ impl Endpoint {
         with!(self, takes: Takes::Vcard)
     }
 
-    pub const fn takes_json(self) -> Self {
-        with!(self, takes: Takes::Json)
+    pub const fn takes_json<T: JsonSchema>(self) -> Self {
+        with!(self, takes: Takes::Json { body: JsonType::of::<T>(), is_required: true })
+    }
+
+    pub const fn takes_optional_json<T: JsonSchema>(self) -> Self {
+        with!(self, takes: Takes::Json { body: JsonType::of::<T>(), is_required: false })
     }
 
     pub const fn takes_lines(self) -> Self {
@@ -254,8 +270,16 @@ impl Endpoint {
         with!(self, gives: Gives::Vcard)
     }
 
-    pub const fn gives_own(self) -> Self {
-        with!(self, gives: Gives::Own)
+    pub const fn gives_json<T: JsonSchema>(self) -> Self {
+        with!(self, gives: Gives::Json(JsonType::of::<T>()))
+    }
+
+    pub const fn gives_changes(self) -> Self {
+        with!(self, gives: Gives::Changes)
+    }
+
+    pub const fn gives_download(self) -> Self {
+        with!(self, gives: Gives::Download)
     }
 
     /// Answers with a list whose items have this field, or are names themselves.

@@ -5,10 +5,12 @@ use super::endpoint::{
     section, string,
 };
 use super::{Route, Section};
+use crate::actions::directory::Summary;
+use crate::actions::import::Done;
 use crate::base::scopes::Area;
 use crate::rest::{
-    audit, backup, changes, cluster, directory, entities, health, import, jobs, keys, messages,
-    nodes, openapi, properties, sessions, webhooks,
+    audit, backup, bodies, changes, cluster, directory, entities, health, import, jobs, keys,
+    messages, nodes, openapi, properties, sessions, webhooks,
 };
 
 const SYSTEM: Section = section("System", Area::Properties);
@@ -51,15 +53,19 @@ const OWN_KEY: Section = Section {
 };
 
 const NODE: Parameter = integer("node", "The number of the node; else the one that is asked");
+const CHECKSUM: Parameter = boolean(
+    "checksum",
+    "Whether each node computes a checksum of its state",
+);
 const YAML: Route = Route {
     path: "/openapi.yaml",
     endpoints: &[get(DOCUMENT, "This document", handler!(openapi::yaml))
-        .gives_own()
+        .gives_download()
         .access(Access::Document)],
 };
 const JSON: Route = Route {
     path: "/openapi.json",
-    endpoints: &[get(DOCUMENT, "This document", handler!(openapi::json)).gives_own()],
+    endpoints: &[get(DOCUMENT, "This document", handler!(openapi::json)).gives_download()],
 };
 
 /// A probe, open to everybody.
@@ -279,7 +285,8 @@ pub static OWN_ROUTES: &[Route] = &[
             "The cluster as its members see themselves",
             handler!(cluster::overview),
         )
-        .gives_own()],
+        .gives_json::<bodies::cluster::ClusterStatus>()
+        .query(&[CHECKSUM])],
     },
     Route {
         path: "/cluster/nodes",
@@ -288,7 +295,8 @@ pub static OWN_ROUTES: &[Route] = &[
             "The members of the cluster",
             handler!(cluster::nodes),
         )
-        .gives_own()
+        .gives_json::<bodies::cluster::ClusterMembers>()
+        .query(&[CHECKSUM])
         .by("id")],
     },
     Route {
@@ -300,7 +308,7 @@ pub static OWN_ROUTES: &[Route] = &[
         )
         .never_tried()
         .success(200)
-        .gives_own()
+        .gives_json::<bodies::cluster::LeadershipTransfer>()
         .query(&[integer(
             "to",
             "The new leader's number; else the voter with the longest log",
@@ -333,7 +341,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "What has changed since a position",
             handler!(changes::read),
         )
-        .gives_own()
+        .gives_changes()
         .refusals(&[410])
         .query(&[
             string(
@@ -352,11 +360,11 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/webhooks",
         endpoints: &[
             get(WEBHOOKS, "List webhooks", handler!(webhooks::list))
-                .gives_own()
+                .gives_json::<bodies::webhooks::Webhooks>()
                 .by("id"),
             post(WEBHOOKS, "Create a webhook", handler!(webhooks::create))
-                .takes_json()
-                .gives_own()
+                .takes_json::<bodies::webhooks::WebhookRequest>()
+                .gives_json::<bodies::webhooks::WebhookSecret>()
                 .refusals(&[409]),
         ],
     },
@@ -364,14 +372,14 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/webhooks/{webhook}",
         endpoints: &[
             get(WEBHOOKS, "Read a webhook", handler!(webhooks::get))
-                .gives_own()
+                .gives_json::<bodies::webhooks::Webhook>()
                 .refusals(&[404]),
             put(
                 WEBHOOKS,
                 "Change a webhook, and switch it on again",
                 handler!(webhooks::update),
             )
-            .takes_json()
+            .takes_json::<bodies::webhooks::WebhookRequest>()
             .refusals(&[404]),
             delete(WEBHOOKS, "Delete a webhook", handler!(webhooks::delete)).refusals(&[404]),
         ],
@@ -384,8 +392,8 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(webhooks::rotate),
         )
         .success(200)
-        .takes_json()
-        .gives_own()
+        .takes_json::<bodies::keys::SecretRotation>()
+        .gives_json::<bodies::webhooks::WebhookSecret>()
         .refusals(&[404])],
     },
     Route {
@@ -395,7 +403,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "Check that nobody has changed the log",
             handler!(audit::verification),
         )
-        .gives_own()],
+        .gives_json::<bodies::audit::AuditVerification>()],
     },
     Route {
         path: "/backup",
@@ -405,7 +413,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "Read a backup of everything that the cluster has",
                 handler!(backup::read),
             )
-            .gives_own(),
+            .gives_download(),
             post(
                 BACKUP,
                 "Note that a backup is complete and where it belongs",
@@ -421,7 +429,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "Read all accounts, groups and rooms for another server",
             handler!(backup::export),
         )
-        .gives_own()],
+        .gives_download()],
     },
     Route {
         path: "/import",
@@ -432,7 +440,7 @@ pub static OWN_ROUTES: &[Route] = &[
         )
         .success(200)
         .takes_lines()
-        .gives_own()
+        .gives_json::<Done>()
         .query(&[
             string(
                 "id",
@@ -446,7 +454,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/jobs",
         endpoints: &[
             get(JOBS, "List the jobs", handler!(jobs::list))
-                .gives_own()
+                .gives_json::<bodies::jobs::Jobs>()
                 .by("id"),
             post(
                 JOBS,
@@ -455,7 +463,7 @@ pub static OWN_ROUTES: &[Route] = &[
             )
             .success(202)
             .takes_upload()
-            .gives_own()
+            .gives_json::<bodies::jobs::Job>()
             .refusals(&[409])
             .query(&[
                 string(
@@ -475,7 +483,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/jobs/{job}",
         endpoints: &[
             get(JOBS, "Say how far a job is", handler!(jobs::get))
-                .gives_own()
+                .gives_json::<bodies::jobs::Job>()
                 .refusals(&[404]),
             delete(
                 JOBS,
@@ -489,7 +497,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/jobs/{job}/failures",
         endpoints: &[
             get(JOBS, "List the lines that failed", handler!(jobs::failures))
-                .gives_own()
+                .gives_json::<bodies::jobs::JobFailures>()
                 .by("line")
                 .refusals(&[404]),
         ],
@@ -519,11 +527,11 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/keys",
         endpoints: &[
             get(KEYS, "List the API keys", handler!(keys::list))
-                .gives_own()
+                .gives_json::<bodies::keys::ApiKeys>()
                 .by("name"),
             post(KEYS, "Create an API key", handler!(keys::create))
-                .takes_json()
-                .gives_own()
+                .takes_json::<bodies::keys::ApiKeyRequest>()
+                .gives_json::<bodies::keys::ApiKeySecret>()
                 .refusals(&[409]),
         ],
     },
@@ -534,21 +542,21 @@ pub static OWN_ROUTES: &[Route] = &[
             "What the key of this request can do",
             handler!(keys::own),
         )
-        .gives_own()
+        .gives_json::<bodies::keys::ApiKey>()
         .refusals(&[404])],
     },
     Route {
         path: "/keys/{name}",
         endpoints: &[
             get(KEYS, "Read an API key", handler!(keys::get))
-                .gives_own()
+                .gives_json::<bodies::keys::ApiKey>()
                 .refusals(&[404]),
             put(
                 KEYS,
                 "Change what an API key can do",
                 handler!(keys::update),
             )
-            .takes_json()
+            .takes_json::<bodies::keys::ApiKeyRequest>()
             .refusals(&[404, 412, 428]),
             delete(KEYS, "Delete an API key", handler!(keys::delete)).refusals(&[404]),
         ],
@@ -561,8 +569,8 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(keys::rotate),
         )
         .success(200)
-        .takes_json()
-        .gives_own()
+        .takes_json::<bodies::keys::SecretRotation>()
+        .gives_json::<bodies::keys::ApiKeySecret>()
         .refusals(&[404])],
     },
     Route {
@@ -574,8 +582,8 @@ pub static OWN_ROUTES: &[Route] = &[
         )
         .never_tried()
         .success(200)
-        .takes_json()
-        .gives_own()],
+        .takes_optional_json::<bodies::directory::DirectoryLogin>()
+        .gives_json::<bodies::directory::DirectoryCheck>()],
     },
     Route {
         path: "/directory/renewal",
@@ -586,7 +594,7 @@ pub static OWN_ROUTES: &[Route] = &[
         )
         .never_tried()
         .success(200)
-        .gives_own()
+        .gives_json::<Summary>()
         .query(&[boolean(
             "confirm",
             "Go on although many people or groups are missing there",

@@ -4,7 +4,7 @@ use super::endpoint::{boolean, delete, get, handler, integer, post, put, section
 use super::{Route, Section};
 use crate::base::scopes::Area;
 use crate::rest::{
-    devices, entities, files, groups, lockouts, people, privacy, pubsub, rights, rosters,
+    bodies, devices, entities, files, groups, lockouts, people, privacy, pubsub, rights, rosters,
     shared_groups, staff, users, vcards,
 };
 
@@ -211,7 +211,7 @@ pub static OWN_ROUTES: &[Route] = &[
             )
             .success(200)
             .takes_table()
-            .gives_own()
+            .gives_json::<bodies::import::CsvImportResult>()
             .query(&[
                 string(
                     "absent",
@@ -240,7 +240,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "Make a user an administrator, or an assistant with some scopes",
                 handler!(rights::give),
             )
-            .takes_json()
+            .takes_json::<bodies::rights::RightsRequest>()
             .refusals(&[404, 409]),
             delete(
                 RIGHTS,
@@ -257,7 +257,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "List administrators and assistants, with what they can do",
             handler!(rights::list),
         )
-        .gives_own()
+        .gives_json::<bodies::rights::RightsList>()
         .by("username")],
     },
     Route {
@@ -306,7 +306,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "List the devices of a user",
                 handler!(devices::list),
             )
-            .gives_own()
+            .gives_json::<bodies::devices::Devices>()
             .by("id")
             .refusals(&[404]),
             delete(
@@ -342,7 +342,7 @@ pub static OWN_ROUTES: &[Route] = &[
             "Read all that is stored about a user (XEP-0227)",
             handler!(privacy::export),
         )
-        .gives_own()
+        .gives_download()
         .refusals(&[404])],
     },
     Route {
@@ -353,7 +353,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 "Count what there is to erase of a user",
                 handler!(privacy::belongings),
             )
-            .gives_own()
+            .gives_json::<bodies::privacy::PersonalDataCounts>()
             .refusals(&[404]),
             post(
                 PRIVACY,
@@ -361,7 +361,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 handler!(privacy::erase),
             )
             .success(200)
-            .gives_own()
+            .gives_json::<bodies::privacy::PersonalDataCounts>()
             .refusals(&[404])
             .query(&[boolean(
                 "messages",

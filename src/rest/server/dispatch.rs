@@ -138,7 +138,7 @@ pub(super) async fn dispatch<R: Request>(
         Takes::Bulk(_) | Takes::Lines | Takes::Table => {
             (request.body(endpoint, limits.bulk_body_bytes).await?, None)
         }
-        Takes::Entity(_) | Takes::Vcard | Takes::Json => {
+        Takes::Entity(_) | Takes::Vcard | Takes::Json { .. } => {
             (request.body(endpoint, limits.body_bytes).await?, None)
         }
     };

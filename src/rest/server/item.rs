@@ -15,22 +15,40 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// All paths below an item have its tag.
     pub fn of(route: &Route, call: &Call) -> Self {
-        let mut segments = route.path.split('/').skip(1);
-        let head = [(); 3].map(|()| segments.next().unwrap_or_default());
-        let user = |item: fn(Localpart) -> Item| call.user.local().cloned().map(item);
-        let text = |n, item: fn(String) -> Item| Some(item(call.param(n).to_owned()));
-        Self::Item(match head {
-            ["users" | "lockouts", "{username}", "" | "rights"] => user(Item::User),
-            ["users", "{username}", "roster"] => user(Item::Roster),
-            ["users", "{username}", "vcard"] => user(Item::Vcard),
-            ["users", "{username}", "groups"] if call.params.len() == 2 => text(1, Item::Group),
-            ["groups", "{groupName}", _] => text(0, Item::Group),
-            ["system", "properties", "{propertyKey}"] => text(0, Item::Property),
-            ["keys", "{name}", _] => text(0, Item::Key),
-            ["chatrooms", "{roomName}", _] => named(call).address().map(Item::Room),
-            _ => return Self::Other,
-        })
+        locator(route).map_or(Self::Other, |locate| Self::Item(locate(call)))
     }
+}
+
+/// Whether the route is about one item, so that writes to it can be conditional.
+pub fn has_version(route: &Route) -> bool {
+    locator(route).is_some()
+}
+
+/// Finds the item that a request names.
+type Locator = fn(&Call) -> Option<Item>;
+
+/// All paths below an item have its tag.
+fn locator(route: &Route) -> Option<Locator> {
+    let mut segments = route.path.split('/').skip(1);
+    let locate: Locator = match [(); 4].map(|()| segments.next().unwrap_or_default()) {
+        ["users" | "lockouts", "{username}", "" | "rights", _] => |call| user(call).map(Item::User),
+        ["users", "{username}", "roster", _] => |call| user(call).map(Item::Roster),
+        ["users", "{username}", "vcard", _] => |call| user(call).map(Item::Vcard),
+        ["users", "{username}", "groups", "{groupName}"] => {
+            |call| Some(Item::Group(call.param(1).to_owned()))
+        }
+        ["groups", "{groupName}", ..] => |call| Some(Item::Group(call.param(0).to_owned())),
+        ["system", "properties", "{propertyKey}", _] => {
+            |call| Some(Item::Property(call.param(0).to_owned()))
+        }
+        ["keys", "{name}", ..] => |call| Some(Item::Key(call.param(0).to_owned())),
+        ["chatrooms", "{roomName}", ..] => |call| named(call).address().map(Item::Room),
+        _ => return None,
+    };
+    Some(locate)
+}
+
+fn user(call: &Call) -> Option<Localpart> {
+    call.user.local().cloned()
 }

@@ -3,31 +3,18 @@
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use bytes::Bytes;
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
 use super::dry_run;
 use crate::actions::Caller;
+use crate::rest::bodies::jobs::JobLineFields;
 use crate::rest::entities::Format;
 use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::path::Query;
 use crate::rest::routes::{Base, Endpoint, Gives, Takes};
-
-/// The JSON form of a line.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct Fields {
-    method: String,
-    /// Absolute, or relative to the base of Openfire's API.
-    path: String,
-    if_match: Option<String>,
-    if_none_match: Option<String>,
-    #[serde(default)]
-    body: Value,
-}
 
 pub struct JobLine {
     method: Method,
@@ -44,7 +31,7 @@ impl JobLine {
     /// # Errors
     /// 400 if the line is not a request, 405 if its method is not a write.
     pub fn parse(line: &[u8], resource: &str) -> Result<Self> {
-        let fields: Fields = serde_json::from_slice(line).map_err(|error| {
+        let fields: JobLineFields = serde_json::from_slice(line).map_err(|error| {
             ApiError::illegal(format!("Could not parse the line: {error}"), resource)
         })?;
         let (path, query) = fields

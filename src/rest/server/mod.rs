@@ -6,7 +6,7 @@ mod dispatch;
 mod docs;
 pub mod dry_run;
 mod idempotency;
-mod item;
+pub mod item;
 pub mod job_line;
 mod metrics;
 mod pages;

@@ -249,7 +249,7 @@ fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<
         return Ok(None);
     }
     let vcard = matches!(endpoint.takes, Takes::Vcard);
-    let json = matches!(endpoint.takes, Takes::Json);
+    let json = matches!(endpoint.takes, Takes::Json { .. });
     match heads.content_type.as_deref().map(negotiation::body) {
         Some(Ok(Format::Json)) if vcard => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
         Some(Ok(Format::Xml)) if json => plain(StatusCode::UNSUPPORTED_MEDIA_TYPE),
@@ -265,7 +265,7 @@ fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<
 /// The format of the answer, where it has one.
 fn accept(endpoint: &Endpoint, heads: &Heads) -> Result<Format> {
     let format = match endpoint.gives {
-        Gives::Nothing | Gives::Own => Some(Format::Xml),
+        Gives::Nothing | Gives::Json(_) | Gives::Changes | Gives::Download => Some(Format::Xml),
         Gives::Entity(_) => heads.accept.success(),
         Gives::Vcard => heads.accept.takes_xml().then_some(Format::Xml),
     };

@@ -7,9 +7,12 @@ mod post;
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-use serde::Deserialize;
-use serde_json::{Value, json};
 
+use super::bodies::DateTime;
+use super::bodies::keys::SecretRotation;
+use super::bodies::webhooks::{
+    self as body, WebhookRequest, WebhookSecret, WebhookState, Webhooks,
+};
 use super::changes::{kinds, position};
 use super::keys::read;
 use super::request::error::{ApiError, Result, map};
@@ -22,35 +25,14 @@ use crate::state::{Refusal, State};
 
 pub use delivery::start_delivery;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Body {
-    url: String,
-    /// All that the caller may read, if there are none.
-    #[serde(default)]
-    types: Vec<String>,
-    /// The position after which it is told what changes.
-    #[serde(default)]
-    after: String,
-    /// Missing keeps the current header, and empty removes it.
-    authorization: Option<String>,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Rotation {
-    /// For how many seconds the old secret still signs, too.
-    overlap: u64,
-}
-
 /// `GET /hearth/v1/webhooks`
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let own = state.webhooks.iter();
     let own = own.filter(|(_, webhook)| webhook.is_changed_by(&call.caller.authority));
     let own = own.map(|(id, webhook)| entity(&call.service, &state, id, webhook));
-    let all: Vec<Value> = own.collect();
-    Ok(Answer::json(StatusCode::OK, &json!({ "webhooks": all })))
+    let webhooks = own.collect();
+    Ok(Answer::json(StatusCode::OK, &Webhooks { webhooks }))
 }
 
 /// `GET /hearth/v1/webhooks/{webhook}`
@@ -65,17 +47,20 @@ pub async fn get(call: Call) -> Result<Answer> {
 
 /// `POST /hearth/v1/webhooks`
 pub async fn create(call: Call) -> Result<Answer> {
-    let body: Body = read(&call)?;
+    let body: WebhookRequest = read(&call)?;
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let created = call.service.create_webhook(&call.caller, settings, after);
     let (id, secret) = created.await.map_err(|error| refused(error, &call))?;
-    let shown = json!({ "id": id, "secret": secret.expose() });
+    let shown = WebhookSecret {
+        id,
+        secret: secret.expose().to_owned(),
+    };
     Ok(Answer::json(StatusCode::CREATED, &shown))
 }
 
 /// `PUT /hearth/v1/webhooks/{webhook}`
 pub async fn update(call: Call) -> Result<Answer> {
-    let (id, body): (_, Body) = (id(&call)?, read(&call)?);
+    let (id, body): (_, WebhookRequest) = (id(&call)?, read(&call)?);
     let (settings, after) = (settings(&body)?, position(&body.after)?);
     let updated = call
         .service
@@ -93,15 +78,18 @@ pub async fn delete(call: Call) -> Result<Answer> {
 
 /// `POST /hearth/v1/webhooks/{webhook}/rotate`
 pub async fn rotate(call: Call) -> Result<Answer> {
-    let (id, Rotation { overlap }) = (id(&call)?, read(&call)?);
+    let (id, SecretRotation { overlap }) = (id(&call)?, read(&call)?);
     let overlap = Duration::from_secs(overlap);
     let rotated = call.service.rotate_webhook(&call.caller, id, overlap).await;
     let secret = rotated.map_err(|error| refused(error, &call))?;
-    let shown = json!({ "id": id, "secret": secret.expose() });
+    let shown = WebhookSecret {
+        id,
+        secret: secret.expose().to_owned(),
+    };
     Ok(Answer::json(StatusCode::OK, &shown))
 }
 
-fn settings(body: &Body) -> Result<Settings> {
+fn settings(body: &WebhookRequest) -> Result<Settings> {
     let kinds = match body.types.is_empty() {
         true => Vec::new(),
         false => kinds(&body.types.join(","))?,
@@ -119,29 +107,29 @@ fn id(call: &Call) -> Result<u64> {
     call.param(0).parse().map_err(|_| absent(call))
 }
 
-fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> Value {
+fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
     let (settings, standing) = (&webhook.settings, &webhook.standing);
     let types = settings.kinds.iter().map(|kind| kind.name());
     let activity = match service.activity(webhook, state) {
-        Activity::Active => "active",
-        Activity::Off => "off",
-        Activity::OfFormerLife => "restored",
-        Activity::Resting => "resting",
+        Activity::Active => WebhookState::Active,
+        Activity::Off => WebhookState::Off,
+        Activity::OfFormerLife => WebhookState::Restored,
+        Activity::Resting => WebhookState::Resting,
     };
     let failure = standing.failure.as_ref();
-    json!({
-        "id": id,
-        "url": settings.url,
-        "types": types.collect::<Vec<_>>(),
-        "hasAuthorization": settings.authorization.is_some(),
-        "owner": webhook.owner.name,
-        "created": webhook.created.to_stamp(),
-        "state": activity,
-        "at": standing.position.to_string(),
-        "behindSeconds": standing.behind(Timestamp::now()),
-        "lastError": failure.map(|failure| &failure.why),
-        "nextTry": failure.map(|failure| failure.next.to_stamp()),
-    })
+    body::Webhook {
+        id,
+        url: settings.url.clone(),
+        types: types.collect(),
+        has_authorization: settings.authorization.is_some(),
+        owner: webhook.owner.name.clone(),
+        created: DateTime(webhook.created),
+        state: activity,
+        at: standing.position.to_string(),
+        behind_seconds: standing.behind(Timestamp::now()),
+        last_error: failure.map(|failure| failure.why.clone()),
+        next_try: failure.map(|failure| DateTime(failure.next)),
+    }
 }
 
 fn absent(call: &Call) -> ApiError {

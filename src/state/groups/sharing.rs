@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Group, Groups, SHOWN_MAX};
@@ -10,7 +11,7 @@ use crate::base::jid::BareJid;
 
 /// Who sees the people of a shared group, beside these people themselves, and what the group is
 /// called in contact lists.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sharing {
     /// `None` stands for the name of the group.
     pub display_name: Option<Arc<str>>,

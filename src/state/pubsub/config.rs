@@ -1,5 +1,6 @@
 //! How a node is configured (XEP-0060 §8.2, §16.4.4), and what it has by default.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Address, Host};
@@ -24,7 +25,7 @@ const BUNDLES: &str = "urn:xmpp:omemo:2:bundles";
 pub const UNLIMITED: u32 = u32::MAX;
 
 /// Who may subscribe to a node and read its items.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AccessModel {
     Open,
     /// Who may see the presence of the owner.
@@ -45,7 +46,7 @@ impl AccessModel {
 }
 
 /// Who may publish.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum PublishModel {
     Publishers,
     Subscribers,
@@ -53,7 +54,7 @@ pub enum PublishModel {
 }
 
 /// When a subscriber gets the newest item without asking.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum SendLast {
     Never,
     /// Once he has subscribed.
@@ -104,7 +105,7 @@ pub struct Config {
 }
 
 /// One thing that an owner can set.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Setting {
     Title(Box<str>),
     Description(Box<str>),

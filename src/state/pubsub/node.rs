@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::config::{AccessModel, Config, PublishModel};
@@ -11,7 +12,7 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Domain, Jid, Resource};
 
 /// What somebody is to a node (XEP-0060 §4.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Affiliation {
     Owner,
     Publisher,
@@ -22,7 +23,7 @@ pub enum Affiliation {
     Outcast,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Subscription {
     /// An owner has to agree.
     Pending,

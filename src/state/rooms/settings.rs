@@ -1,5 +1,6 @@
 //! What the owners of a room decide (XEP-0045 §10.1).
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::base::secrets::Secret;
@@ -30,7 +31,9 @@ impl PartialEq for Password {
 impl Eq for Password {}
 
 /// What an occupant may do (XEP-0045 §5.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Role {
     Moderator,
     Participant,
@@ -56,7 +59,7 @@ impl Role {
 }
 
 /// Who may send private messages in a room.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AllowPm {
     #[default]
     Anyone,
@@ -87,7 +90,7 @@ impl AllowPm {
 }
 
 /// The settings of a room. Each change replaces all of them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[allow(
     clippy::struct_excessive_bools,
     reason = "each is a setting of its own"
@@ -96,6 +99,7 @@ pub struct Settings {
     /// The name for people.
     pub natural_name: Option<Box<str>>,
     pub description: Option<Box<str>>,
+    #[schemars(with = "Option<String>")]
     pub password: Option<Password>,
     /// The most occupants; 0 for no limit.
     pub max_users: u32,

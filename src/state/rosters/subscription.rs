@@ -3,10 +3,13 @@
 //! Two users agree by four kinds of stanzas. Each changes what the sender's roster says, and then
 //! what the recipient's says.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Who sees whose presence (RFC 6121 §2.1.2.5).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
 pub enum Subscription {
     #[default]
     None,

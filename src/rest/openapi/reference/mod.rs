@@ -23,6 +23,11 @@ pub struct Text {
 
 /// All texts about the API below `base`, by their headings as they are written.
 pub fn texts(base: Base) -> HashMap<&'static str, Text> {
+    blocks(base).collect()
+}
+
+/// The same in the order of the files.
+pub fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
     let files = match base {
         Base::Openfire => &[
             include_str!("users.md"),
@@ -32,7 +37,7 @@ pub fn texts(base: Base) -> HashMap<&'static str, Text> {
         ][..],
         Base::Hearth => &[include_str!("hearth.md"), include_str!("quotas.md")],
     };
-    files.iter().copied().flat_map(read).collect()
+    files.iter().copied().flat_map(read)
 }
 
 /// A file consists of blocks with a blank line between them.

@@ -1,0 +1,169 @@
+//! JSON bodies of `/hearth/v1/cluster`.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The cluster, as the answering node sees it.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterStatus {
+    /// The UUID of the cluster.
+    pub cluster_id: String,
+    /// The id of the answering node.
+    pub node_id: u64,
+    /// Its Raft role: `leader`, `follower`, `candidate`, `learner` or `stopped`.
+    pub state: String,
+    /// The current Raft term.
+    pub term: u64,
+    /// The id of the leader, if one is known.
+    pub leader: Option<u64>,
+    /// The ids of the voting members.
+    pub voters: Vec<u64>,
+    /// The ids of the members that replicate without voting.
+    pub learners: Vec<u64>,
+    /// The UUID of the senior member.
+    pub senior: Option<String>,
+    /// The index of the last committed log entry.
+    pub committed: u64,
+    /// The index of the last log entry that the answering node has applied.
+    pub applied: u64,
+    /// The storage format that the cluster writes.
+    pub format: u8,
+    /// The pending upgrade of the storage format, if there is one.
+    pub next_format: Option<FormatUpgrade>,
+    pub nodes: ClusterMembers,
+    pub health: ClusterHealth,
+    /// The background tasks of all nodes that answered.
+    pub workers: Vec<Worker>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(inline)]
+pub struct FormatUpgrade {
+    /// The next storage format.
+    pub format: u32,
+    /// The members that are not ready for it.
+    pub waits_for: Vec<UpgradeBlocker>,
+}
+
+/// A member that delays the upgrade of the storage format.
+#[derive(Serialize, JsonSchema)]
+pub struct UpgradeBlocker {
+    /// The id of the member.
+    pub id: u64,
+    /// Why it is not ready.
+    pub why: String,
+}
+
+/// The members in order of seniority. Members that are down come last.
+#[derive(Serialize, JsonSchema)]
+pub struct ClusterMembers(pub Vec<ClusterMember>);
+
+/// A node of the cluster. The fields that it reports itself are null while it is unreachable.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterMember {
+    /// The id of the node. Ids are never reused.
+    pub id: u64,
+    /// The `nodeID` in Openfire's API.
+    pub uuid: String,
+    /// The address at which other nodes reach it.
+    pub address: Option<String>,
+    /// Its host name; null while it is down.
+    pub host: Option<String>,
+    /// Its rank by seniority, from 1; null while it is down.
+    pub place: Option<usize>,
+    /// The log index at which its process joined; null while it is down.
+    pub incarnation: Option<u64>,
+    /// When its process joined, in milliseconds since 1970; null while it is down.
+    pub joined_time: Option<i64>,
+    /// Whether it votes.
+    pub voter: bool,
+    /// Whether it is the Raft leader.
+    pub leader: bool,
+    /// Whether it is the senior member.
+    pub senior: bool,
+    /// Whether the cluster counts it as running.
+    pub up: bool,
+    /// Whether it answered this request.
+    pub reachable: bool,
+    /// Whether it has been drained.
+    pub draining: Option<bool>,
+    /// The index of the last entry in its log.
+    pub last_log: Option<u64>,
+    /// The index of the last entry that it has applied.
+    pub applied: Option<u64>,
+    /// How many entries of the longest log it has not applied yet.
+    pub lag: Option<u64>,
+    /// The version of its binary.
+    pub version: Option<String>,
+    /// The oldest and the newest storage format that it may use.
+    pub formats: Option<[u32; 2]>,
+    /// The checksum of its state; null without `checksum=true`.
+    pub checksum: Option<StateChecksum>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+pub struct StateChecksum {
+    /// The log index of the state.
+    pub index: u64,
+    /// The checksum in hexadecimal.
+    pub value: String,
+}
+
+/// The result of the health checks.
+#[derive(Serialize, JsonSchema)]
+pub struct ClusterHealth {
+    /// The highest severity among the findings.
+    #[schemars(extend("enum" = ["ok", "warning", "degraded", "critical"]))]
+    pub status: &'static str,
+    /// Whether the status is `ok` or `warning`.
+    pub healthy: bool,
+    /// A one-line summary for operators.
+    pub summary: String,
+    /// The problems that were found.
+    pub findings: Vec<HealthFinding>,
+}
+
+/// A problem that a health check has found.
+#[derive(Serialize, JsonSchema)]
+pub struct HealthFinding {
+    /// The name of the check.
+    pub check: String,
+    /// How serious the problem is.
+    #[schemars(extend("enum" = ["warning", "degraded", "critical"]))]
+    pub severity: &'static str,
+    /// The id of the reporting node; null if the problem concerns the whole cluster.
+    pub node: Option<u64>,
+    /// What is wrong.
+    pub message: String,
+}
+
+/// A background task of a node. Dates are in milliseconds since 1970.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Worker {
+    /// The id of the node.
+    pub node: u64,
+    /// The name of the task.
+    pub name: String,
+    /// Whether it runs only on the leader.
+    pub leader_only: bool,
+    /// When its last run ended.
+    pub last_run_date: Option<i64>,
+    /// Set while every run since this time has failed.
+    pub failing_since_date: Option<i64>,
+    /// When a run last failed.
+    pub last_error_date: Option<i64>,
+    /// The error of that run, even if later runs succeeded.
+    pub last_error: Option<String>,
+}
+
+/// The result of a leadership transfer.
+#[derive(Serialize, JsonSchema)]
+pub struct LeadershipTransfer {
+    /// The id of the new leader.
+    pub leader: u64,
+}

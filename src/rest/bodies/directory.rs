@@ -1,0 +1,25 @@
+//! JSON bodies of `/hearth/v1/directory`.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::actions::directory::Check;
+use crate::base::secrets::Secret;
+
+/// The credentials of a directory user whose login is tested.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DirectoryLogin {
+    pub username: String,
+    #[schemars(with = "String", extend("format" = "password"))]
+    pub password: Secret,
+}
+
+/// The result of testing the directory settings.
+#[derive(Serialize, JsonSchema)]
+pub struct DirectoryCheck {
+    /// Whether every step succeeded.
+    pub good: bool,
+    #[serde(flatten)]
+    pub check: Check,
+}

@@ -1,0 +1,45 @@
+//! JSON bodies of the CSV import and of `/hearth/v1/import`.
+
+use std::borrow::Cow;
+
+use schemars::generate::SchemaSettings;
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Serialize;
+
+use crate::actions::import::line::Line;
+use crate::actions::staff::Taken;
+use crate::import::staff::SampleRow;
+
+/// What a CSV import changed, and how the file was read.
+#[derive(Serialize, JsonSchema)]
+pub struct CsvImportResult {
+    #[serde(flatten)]
+    pub taken: Taken,
+    /// The columns that were used.
+    pub columns: Vec<String>,
+    /// The columns that were ignored.
+    pub ignored: Vec<String>,
+    /// The character encoding of the file.
+    pub encoding: &'static str,
+    /// The character between the cells.
+    pub separator: char,
+    /// What was guessed, and which values were not taken literally.
+    pub warnings: Vec<String>,
+    /// A few rows as they were read.
+    pub sample: Vec<SampleRow>,
+}
+
+/// The schema of a [`Line`]. Its parts are inlined, because names such as `Group` and `Property`
+/// already belong to other schemas.
+pub struct ImportLine;
+
+impl JsonSchema for ImportLine {
+    fn schema_name() -> Cow<'static, str> {
+        "ImportLine".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let settings = SchemaSettings::default().with(|settings| settings.inline_subschemas = true);
+        settings.into_generator().subschema_for::<Line>()
+    }
+}

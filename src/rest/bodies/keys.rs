@@ -1,0 +1,82 @@
+//! JSON bodies of `/hearth/v1/keys`.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::DateTime;
+use super::rights::Grant;
+
+/// The settings of an API key.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(extend("required" = ["scopes", "expires"]))]
+pub struct ApiKeyRequest {
+    /// The name of the key. It is required for a new key, and cannot be changed.
+    pub name: Option<String>,
+    /// What the key may do, such as `users:read`.
+    pub scopes: Vec<String>,
+    /// When the key expires. A key that never expires needs an explicit null.
+    #[schemars(with = "Option<DateTime>")]
+    pub expires: Value,
+    /// The IP addresses and networks that may use the key; any if the list is empty.
+    #[serde(default)]
+    pub addresses: Vec<String>,
+    /// The rate limit across all nodes.
+    pub rate: Option<RateLimit>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct RateLimit {
+    /// The number of requests in each window.
+    pub requests: u32,
+    /// The length of the window.
+    pub seconds: u32,
+}
+
+/// How the secret of an API key or a webhook is replaced.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SecretRotation {
+    /// For how many seconds the old secret stays in use, at most 30 days.
+    pub overlap: u64,
+}
+
+/// All API keys.
+#[derive(Serialize, JsonSchema)]
+pub struct ApiKeys {
+    pub keys: Vec<ApiKey>,
+}
+
+/// An API key, without its secret.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ApiKey {
+    /// The name of the key.
+    pub name: String,
+    #[serde(flatten)]
+    pub grant: Grant,
+    /// The rate limit across all nodes.
+    pub rate: Option<RateLimit>,
+    /// When the key was created.
+    pub created: DateTime,
+    /// When it was last used, to within five minutes.
+    pub used: Option<DateTime>,
+    /// The assistant who owns the key; null if an administrator does.
+    pub assistant: Option<String>,
+    /// Whether the key is suspended because its assistant is locked out.
+    pub paused: bool,
+    /// Until when the secret from before the last rotation is still accepted.
+    pub old_secret_until: Option<DateTime>,
+}
+
+/// The secret of an API key. It is shown only once.
+#[derive(Serialize, JsonSchema)]
+pub struct ApiKeySecret {
+    /// The name of the key.
+    pub name: String,
+    /// The token for `Authorization: Bearer`.
+    pub key: String,
+}
