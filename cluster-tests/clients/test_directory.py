@@ -164,6 +164,8 @@ def test_contacts_see_the_photo_of_the_directory_as_long_as_it_has_one(slapd, no
             assert answer.status_code == 409 and "change it there" in answer.json()["message"], answer.text
         slapd.modify(OPEN, entry(dn) + "changetype: modify\ndelete: jpegPhoto\n-\n")
         renew(nodes[0])
+        assert await bot.told(METADATA) == ("items", [("item", first)]), "her own picture is back"
+        assert nodes[0].api("DELETE", "/users/pia/avatar", own=True).status_code == 200
         assert await bot.told(METADATA) == ("items", [("item", "none")])
         assert await refused(pia.ask(card.format("Me"), "set")) == "not-allowed", "her name is still theirs"
         await pia.ask(card.format("pia &lt;X&gt;"), "set")

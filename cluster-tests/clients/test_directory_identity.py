@@ -3,7 +3,9 @@
 import base64
 import hashlib
 import os
+import select
 import signal
+import socket
 import socketserver
 import subprocess
 import threading
@@ -213,6 +215,29 @@ def test_a_failing_server_is_skipped(slapd, node, code, operation):
         tried = len(connections)
         assert gets_in(node, "bob") and len(connections) == tried > 0, "the working server is remembered"
         failing.shutdown()
+
+
+def test_an_error_about_one_entry_is_no_outage(slapd, node):
+    class Relay(socketserver.BaseRequestHandler):
+        """Passes everything on to slapd, but answers the bind of one user with `other` (80)."""
+
+        def handle(self):
+            with socket.create_connection(("127.0.0.1", slapd.port)) as server:
+                while data := (source := select.select([self.request, server], [], [])[0][0]).recv(65536):
+                    if source is server:
+                        self.request.sendall(data)
+                    elif b"pass of ann" in data:
+                        self.request.sendall(bytes([0x30, 12, 2, 1, data[4], 0x61, 7, 10, 1, 80, 4, 0, 4, 0]))
+                    else:
+                        server.sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:
+        relay.daemon_threads = True
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        use(node, {"ldap.startTlsEnabled": "false", "ldap.host": f"127.0.0.1:{relay.server_address[1]}"})
+        assert "temporary-auth-failure" in Raw(node, "tls").plain("ann", "pass of ann")
+        assert gets_in(node, "bob")
+        relay.shutdown()
 
 
 def test_the_check_runs_without_a_login(node):

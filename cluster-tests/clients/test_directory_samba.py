@@ -120,6 +120,18 @@ def test_accounts_follow_the_object_guid(node):
     assert not gets_in(node, "samuel", PASSWORD) and not is_admin(node, "samuel", PASSWORD)
 
 
+def test_groups_follow_the_object_guid(node):
+    modify(user("gus") + "\n" + entry(dn("Chiefs"), objectClass="group", member=dn("gus")))
+    use(node, {"provider.group.groupBasedAdminProvider.groupName": "Chiefs"})
+    renew(node)
+    modify(entry(dn("Chiefs")) + "changetype: modrdn\nnewrdn: CN=Board\ndeleteoldrdn: 1\n")
+    modify(user("hal") + "\n" + entry(dn("Chiefs"), objectClass="group", member=dn("hal")))
+    renew(node)
+    members = [node.api("GET", f"/groups/{name}").json()["members"] for name in ("Board", "Chiefs")]
+    assert members == [["gus@example.org"], ["hal@example.org"]]
+    assert is_admin(node, "gus", PASSWORD) and not is_admin(node, "hal", PASSWORD)
+
+
 def test_a_primary_group_has_its_members(node):
     modify(user("pia"))
     renew(node)

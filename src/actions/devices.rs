@@ -53,7 +53,8 @@ impl Service {
         Ok(tokens.map(known).collect())
     }
 
-    /// A new token for a device that wants one, or whose token is no longer new.
+    /// A new token for a device that wants one, or whose token is no longer new. If the directory does
+    /// not show password changes, only a login with the password extends the expiry.
     pub fn new_token(
         &self,
         username: &str,
@@ -62,15 +63,26 @@ impl Service {
         used: Option<&Token>,
     ) -> Option<KnownToken> {
         let (lifetime, now) = (self.token_lifetime()?, Timestamp::now());
-        let is_old = |token: &&Token| token.ends.0 - now.0 < lifetime - DAY.min(lifetime / 4);
+        let state = self.local();
+        let entry = state
+            .users
+            .get(username)
+            .and_then(|user| user.entry.as_ref());
+        let is_fixed = state.properties.has_directory()
+            && entry.is_some_and(|entry| !entry.shows_password_changes());
+        let is_old =
+            |token: &&Token| !is_fixed && token.ends.0 - now.0 < lifetime - DAY.min(lifetime / 4);
+        let ends = Timestamp(now.0 + lifetime);
         let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.signed))?;
         let token = Token {
             number: u64::from_be_bytes(random_bytes().ok()?),
             signed,
-            ends: Timestamp(now.0 + lifetime),
+            ends: used
+                .filter(|_| is_fixed)
+                .map_or(ends, |used| used.ends.min(ends)),
             count: None,
         };
-        let text = text(&self.local(), username, device, &token);
+        let text = text(&state, username, device, &token);
         Some((token, text))
     }
 

@@ -202,6 +202,7 @@ impl Connection {
             connection: self,
             request,
             is_over,
+            references: Vec::new(),
         })
     }
 }
@@ -212,12 +213,17 @@ impl std::fmt::Debug for Connection {
     }
 }
 
+/// How many continuation references of a search are kept.
+const REFERENCES_MAX: usize = 16;
+
 /// What a search finds, entry by entry. The next page is asked for when it is needed.
 #[derive(Debug)]
 pub struct Results<'c> {
     connection: &'c mut Connection,
     request: SearchRequest,
     is_over: bool,
+    /// The URLs of the first continuation references (RFC 4511 §4.5.3). They are not followed.
+    pub references: Vec<String>,
 }
 
 impl Results<'_> {
@@ -229,7 +235,10 @@ impl Results<'_> {
         while !self.is_over {
             match self.connection.answer(self.connection.last).await? {
                 Response::Entry(entry) => return Ok(Some(entry)),
-                Response::Reference => {}
+                Response::Reference(url) if self.references.len() < REFERENCES_MAX => {
+                    self.references.push(url);
+                }
+                Response::Reference(_) => {}
                 Response::Done { outcome, .. } if outcome.code != 0 => {
                     return Err(LdapError::Refused(outcome));
                 }

@@ -104,8 +104,8 @@ impl fmt::Display for Outcome {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Response {
     Entry(Entry),
-    /// There may be more at another server.
-    Reference,
+    /// There may be more at another server. This is the first of its URLs.
+    Reference(String),
     Done {
         outcome: Outcome,
         /// Names the next page. Empty if there is none.
@@ -180,7 +180,7 @@ pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
     let mut operation = Reader(operation);
     let response = match tag {
         ENTRY => Response::Entry(entry(operation)?),
-        REFERENCE => Response::Reference,
+        REFERENCE => Response::Reference(operation.text()?),
         BOUND | SEARCHED | EXTENSION_DONE => Response::Done {
             outcome: Outcome {
                 code: operation.number(ENUMERATED)?,

@@ -66,6 +66,13 @@ pub enum Effect {
         incarnation: u64,
     },
     GroupDeleted(String),
+    /// The deleted group was bound to a directory entry. A later group of its name is a different one.
+    DirectoryGroupDeleted(Arc<str>),
+    GroupRenamed {
+        from: Arc<str>,
+        to: Arc<str>,
+        members: Vec<BareJid>,
+    },
     /// Users have joined or left a group.
     GroupChanged {
         name: Arc<str>,
@@ -249,7 +256,8 @@ impl Effect {
             | Self::RoomMessageErased { .. }
             | Self::RoomMessageRestored { .. }
             | Self::RoomPictureChanged(_) => &[Rooms],
-            Self::RoomsOrphaned(_) => &[Properties],
+            Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
+            Self::GroupRenamed { .. } => &[Rooms, Properties],
             Self::FormatRaised(_) => &[Properties, Changes],
             Self::ServiceNeeded { .. } => &[Services],
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],

@@ -49,6 +49,12 @@ impl Lockouts {
         self.locks.get(username).map(|lock| lock.since)
     }
 
+    /// Whether an administrator has locked the account. The directory may lock it as well.
+    pub fn is_by_administrator(&self, username: &str) -> bool {
+        let lock = self.locks.get(username);
+        lock.is_some_and(|lock| lock.holder != Holder::Directory)
+    }
+
     /// Adds one who wants the account to be locked.
     fn lock(&mut self, cx: &Context, name: Localpart, by: Holder) -> Output {
         let old = self.locks.get(&name);

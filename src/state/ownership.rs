@@ -94,7 +94,9 @@ fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
         Groups::Join { groups, .. }
         | Groups::Leave { groups, .. }
         | Groups::JoinOnly { groups, .. } => Box::new(groups.iter()),
-        Groups::Create { .. } | Groups::Renew(_) | Groups::Miss(_) => Box::new(std::iter::empty()),
+        Groups::Create { .. } | Groups::Renew(_) | Groups::Miss(_) | Groups::RenameEntry(_) => {
+            Box::new(std::iter::empty())
+        }
     }
 }
 

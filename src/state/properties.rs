@@ -6,6 +6,7 @@
 #[cfg(test)]
 pub mod arbitrary;
 pub mod boolean;
+mod group_references;
 #[cfg(test)]
 mod tests;
 
@@ -29,6 +30,12 @@ pub const ADMINS: &str = "admin.authorizedJIDs";
 
 /// The name of a group whose people are administrators, too. It has the name that Openfire gives it.
 pub const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
+
+/// Lists of user and group JIDs that grant rights in the chat and pubsub services.
+pub const MUC_CREATORS: &str = "xmpp.muc.create.jid";
+pub const MUC_SYSADMINS: &str = "xmpp.muc.sysadmin.jid";
+pub const PUBSUB_CREATORS: &str = "xmpp.pubsub.create.jid";
+pub const PUBSUB_SYSADMINS: &str = "xmpp.pubsub.sysadmin.jid";
 
 /// Openfire's property for the secret from which the salts of accounts are made that do not exist.
 /// Here it seeds the [key of the cluster](Properties::cluster_key).
@@ -178,6 +185,11 @@ impl Properties {
             None => jid.node() == Some("admin"),
         };
         is_listed || self.group.contains(jid)
+    }
+
+    /// The group that makes this user an administrator, if one does.
+    pub fn admin_group_of(&self, jid: &BareJid) -> Option<&str> {
+        self.value(ADMIN_GROUP).filter(|_| self.group.contains(jid))
     }
 
     fn appointed<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
@@ -456,6 +468,10 @@ impl Collection for Properties {
                     group.extend(joined);
                 })
             }
+            Effect::GroupRenamed { from, to, members } => {
+                self.rename_group(cx, &from, &to, members)
+            }
+            Effect::DirectoryGroupDeleted(name) => self.replace_group(cx, &name, None),
             Effect::RoomsOrphaned(rooms) => {
                 let owner = self.admins(&cx.domain).next();
                 owner.map_or_else(Output::default, |owner| {

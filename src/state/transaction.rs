@@ -295,6 +295,9 @@ impl Transaction {
             if let Effect::UserRenamed { from, to } = &effect {
                 self.origin.renamed = Some((from.to_string(), to.to_string()));
             }
+            if let Effect::GroupRenamed { from, to, .. } = &effect {
+                self.origin.renamed_group = Some((from.to_string(), to.to_string()));
+            }
             self.has_pending_cleanup |= matches!(effect, Effect::CleanupPending(_));
             let followers = effect.followers().iter();
             self.effects

@@ -32,7 +32,7 @@ use crate::base::stanza;
 use accounts::Accounts;
 
 pub use assistants::Trust;
-pub use directory::{Entry, EntryId, EntryRename, Person, Renewal, Verified};
+pub use directory::{Entry, EntryId, EntryRename, OwnPhoto, Person, Renewal, Verified};
 
 /// A property of an account: key and value.
 pub type Property = (String, String);

@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::bind::{Verdict, bind};
-use super::identity::missing_ids;
 use super::logins::find;
 use super::settings::{Settings, without_meaning};
+use super::warnings::Warnings;
 use super::{named, person};
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
@@ -216,7 +216,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     let (mut names, mut count) = (Vec::new(), 0_usize);
     let (mut unusable, mut first_reason) = (0_usize, None);
     let (mut has_names, mut has_mail) = (false, false);
-    let (mut without_id, mut shows_password_changes) = (0, false);
+    let (mut warnings, mut shows_password_changes) = (Warnings::default(), false);
     for base in &settings.bases {
         let looked = async {
             let mut results = connection
@@ -226,10 +226,8 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                 count += 1;
                 match person::read(settings, &entry, Timestamp::now()) {
                     Ok(found) => {
-                        let account = &found.person.entry;
-                        without_id += usize::from(account.id.is_none());
-                        shows_password_changes |=
-                            !account.password.is_empty() || account.password_fingerprint.is_some();
+                        warnings.add_user(&found);
+                        shows_password_changes |= found.person.entry.shows_password_changes();
                         has_names |= found.person.name.is_some();
                         has_mail |= found.person.email.is_some();
                         if names.len() < NAMED_MAX {
@@ -242,6 +240,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                     }
                 }
             }
+            warnings.add_referrals(results.references);
             Ok::<(), LdapError>(())
         };
         if let Err(why) = looked.await {
@@ -264,19 +263,24 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     if let Some(first) = first_reason {
         says.push_str(&format!("; {unusable} can have no account: {first}"));
     }
-    if let Some(warning) = missing_ids(settings, without_id) {
+    for warning in warnings.messages(settings) {
         says.push_str("; ");
         says.push_str(&warning);
     }
     let has_domains = names.iter().any(|name| name.contains("\\40"));
+    let has_spaces = names.iter().all(|name| name.contains("\\20"));
     for (is_odd, hint) in [
+        (
+            has_spaces,
+            "; \\20 is a space in their usernames: check ldap.usernameField (Active Directory has sAMAccountName, others uid)",
+        ),
         (
             has_domains,
             "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
         ),
         (
             !shows_password_changes,
-            "; no entry has pwdChangedTime or pwdLastSet, so a password change revokes sessions and tokens only at the first login with the new password: enable the ppolicy overlay",
+            "; no entry has pwdChangedTime or pwdLastSet, so a password change revokes sessions and tokens only at the first login with the new password, and using a token does not extend it: enable the ppolicy overlay",
         ),
         (!has_names, "; nobody has a full name: check ldap.nameField"),
         (

@@ -13,14 +13,11 @@ use crate::actions::groups::DESCRIPTION_MAX;
 use crate::actions::{AuditText, ServiceError};
 use crate::base::escape::escape_node;
 use crate::base::jid::{BareJid, Localpart};
-use crate::base::xml::is_allowed;
 use crate::ldap::{Connection, Entry, LdapError, Search};
 use crate::state::Command;
-use crate::state::groups::{Command as Group, Renewed};
+use crate::state::groups::{self, Command as Group, Renewed};
 use crate::state::users::EntryId;
 
-/// The longest name of a group, in bytes.
-const NAME_MAX: usize = 255;
 /// How many people who come or go are in one command.
 const MOVED_MAX: usize = 5_000;
 /// How many people may leave groups at once without a question, if that is more than half of all.
@@ -28,12 +25,25 @@ const LEAVING_MAX: usize = 10;
 
 /// A group as the directory has it.
 #[derive(Debug)]
-struct Found {
-    dn: String,
-    id: Option<EntryId>,
-    name: Arc<str>,
+pub struct Found {
+    pub dn: String,
+    pub id: Option<EntryId>,
+    /// All values of the name attribute, at least one.
+    pub names: Vec<Arc<str>>,
+    /// The position of the search base under which it was found.
+    pub base: usize,
+    /// The group that it is synced to. Without one it still counts as a nested group.
+    pub group: Option<Arc<str>>,
     description: Option<Box<str>>,
     members: Vec<Member>,
+}
+
+impl Found {
+    /// Whether the group of this name was last synced from this DN.
+    pub fn was_synced_to(&self, groups: &groups::Groups, name: &str) -> bool {
+        let entry = groups.get(name).and_then(|group| group.entry.as_ref());
+        entry.is_some_and(|entry| dn::key(&entry.dn) == dn::key(&self.dn))
+    }
 }
 
 #[derive(Debug)]
@@ -76,14 +86,17 @@ impl Run<'_> {
         connection: &mut Connection,
         failed: &impl Fn(LdapError) -> Trouble,
     ) -> Result<(), ServiceError> {
-        let found = match &self.settings.groups {
+        let mut found = match &self.settings.groups {
             Some(groups) => self.find(connection, groups).await.map_err(failed)?,
             None => Vec::new(),
         };
         self.state = self.service.read_for(&self.caller).await?;
-        self.summary.groups = found.len();
-        let names: HashSet<Arc<str>> = found.iter().map(|one| Arc::clone(&one.name)).collect();
-        let changes = self.changes(found);
+        self.rename_groups(&found).await?;
+        self.state = self.service.read_for(&self.caller).await?;
+        self.assign_groups(&mut found);
+        let names: HashSet<Arc<str>> = found.iter().filter_map(|one| one.group.clone()).collect();
+        self.summary.groups = names.len();
+        let changes = self.changes(&found);
         let (known, leaving) = self.leaving(&changes);
         if !self.is_confirmed && leaving > LEAVING_MAX.max(known / 2) {
             self.summary.hold(known, leaving, "people in groups");
@@ -102,8 +115,9 @@ impl Run<'_> {
         groups: &Groups,
     ) -> Result<Vec<Found>, LdapError> {
         let (settings, mut found) = (self.settings, Vec::new());
-        let mut names = HashSet::new();
-        for base in &settings.bases {
+        // One search base can lie within the other.
+        let mut seen = HashSet::new();
+        for (position, base) in settings.bases.iter().enumerate() {
             let mut entries = Vec::new();
             let search = settings.search_groups(base, groups);
             let mut results = connection.search(search).await?;
@@ -111,29 +125,14 @@ impl Run<'_> {
                 entries.push(entry);
             }
             for entry in entries {
-                let Some(name) = entry.text(&groups.name) else {
-                    continue;
-                };
-                let id = id_of(settings, &entry);
-                let bound = self
-                    .state
-                    .groups
-                    .get(name)
-                    .and_then(|old| old.entry.as_ref()?.id);
-                if bound.zip(id).is_some_and(|(bound, id)| bound != id) {
-                    self.summary.leave_out(format!(
-                        "{} is a different group than the existing group {name}, and is not synced until that one is deleted",
-                        entry.dn
-                    ));
-                    continue;
-                }
-                let is_good = name.len() <= NAME_MAX && name.chars().all(is_allowed);
-                if !is_good || !names.insert(name.to_owned()) {
-                    let why = format!(
-                        "{} has the name of another group, or one that is too long",
-                        entry.dn
-                    );
-                    self.summary.leave_out(why);
+                let values = entry.values(&groups.name).iter();
+                let texts =
+                    values.filter_map(|value| Some(std::str::from_utf8(value).ok()?.trim()));
+                let names: Vec<Arc<str>> = texts
+                    .filter(|text| !text.is_empty())
+                    .map(Arc::from)
+                    .collect();
+                if names.is_empty() || !seen.insert(dn::key(&entry.dn)) {
                     continue;
                 }
                 let description = entry.text(&groups.description);
@@ -144,8 +143,10 @@ impl Run<'_> {
                 let primary = sid.and_then(|sid| self.primary_groups.get(sid));
                 members.extend(primary.into_iter().flatten().cloned().map(Member::User));
                 found.push(Found {
-                    id,
-                    name: name.into(),
+                    id: id_of(settings, &entry),
+                    names,
+                    base: position,
+                    group: None,
                     description: description.map(Into::into),
                     members,
                     dn: entry.dn,
@@ -156,23 +157,18 @@ impl Run<'_> {
     }
 
     /// What is new of the groups.
-    fn changes(&mut self, found: Vec<Found>) -> Vec<Renewed> {
+    fn changes(&self, found: &[Found]) -> Vec<Renewed> {
         let places: HashMap<dn::Key, usize> = (0..)
-            .zip(&found)
+            .zip(found)
             .map(|(at, one)| (dn::key(&one.dn), at))
             .collect();
         let mut changes = Vec::new();
         for (at, group) in found.iter().enumerate() {
-            let old = self.state.groups.get(&group.name);
-            if old.is_some_and(|old| old.entry.is_none()) {
-                let why = format!(
-                    "{} is the name of a local group, which stays as it is",
-                    group.name
-                );
-                self.summary.leave_out(why);
+            let Some(name) = &group.group else {
                 continue;
-            }
-            let new = self.people_of(at, &found, &places);
+            };
+            let old = self.state.groups.get(name);
+            let new = self.people_of(at, found, &places);
             let people = old.map(|old| old.people().cloned().collect::<BTreeSet<_>>());
             let people = people.unwrap_or_default();
             let entry = old.and_then(|old| old.entry.as_ref());
@@ -181,7 +177,7 @@ impl Run<'_> {
             }) && old.is_some_and(|old| old.description == group.description);
             if !is_same || new != people {
                 changes.push(Renewed {
-                    name: Arc::clone(&group.name),
+                    name: Arc::clone(name),
                     dn: group.dn.as_str().into(),
                     id: group.id,
                     description: group.description.clone(),

@@ -3,13 +3,18 @@
 
 use super::Summary;
 
-/// So many may always leave at once.
+/// So many may always leave or be renamed at once.
 const ALWAYS: usize = 3;
 
 /// Whether it is odd that of `known` people `missing` are not found any more.
 pub fn is_odd(known: usize, missing: usize, percent: usize) -> bool {
     let is_everybody = known > 0 && missing == known;
     is_everybody || missing > ALWAYS.max(known.saturating_mul(percent) / 100)
+}
+
+/// Whether it is odd that `renamed` of `known` users or groups have a new name.
+pub fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
+    renamed > ALWAYS && is_odd(known, renamed, percent)
 }
 
 impl Summary {

@@ -1,4 +1,4 @@
-//! Ties accounts and groups to directory entries by an id that survives renames and is never reused.
+//! Ties accounts to directory entries by an id that survives renames and is never reused.
 
 use std::collections::HashMap;
 
@@ -22,37 +22,49 @@ pub fn id_of(settings: &Settings, entry: &ldap::Entry) -> Option<EntryId> {
     hash.first_chunk().copied()
 }
 
-/// The warning about entries without an id.
-pub fn missing_ids(settings: &Settings, count: usize) -> Option<String> {
-    (count > 0 && !settings.id_attributes.is_empty()).then(|| {
-        format!(
-            "{count} entries have no {} and are identified by username, so a new user with a former user's name gets that account: let ldap.adminDN read the attribute, or set ldap.idField",
-            settings.id_attributes.join(" or ")
-        )
-    })
+/// Finds the account of an entry.
+#[derive(Debug, Default)]
+pub struct Bindings {
+    by_id: HashMap<EntryId, Localpart>,
+    /// Current accounts that have no id.
+    by_dn: HashMap<Box<str>, Localpart>,
 }
-
-/// The accounts that are bound to an entry.
-#[derive(Debug)]
-pub struct Bindings(HashMap<EntryId, Localpart>);
 
 impl Bindings {
     pub fn of(state: &State) -> Self {
-        let users = state.users.after(None);
-        let bound = users.filter_map(|(name, user)| Some((user.entry.as_ref()?.id?, name.clone())));
-        Self(bound.collect())
+        let mut bindings = Self::default();
+        for (name, user) in state.users.after(None) {
+            let Some(entry) = &user.entry else {
+                continue;
+            };
+            if let Some(id) = entry.id {
+                bindings.by_id.insert(id, name.clone());
+            } else if entry.gone.is_none() {
+                bindings.by_dn.insert(entry.dn.clone(), name.clone());
+            }
+        }
+        bindings
+    }
+
+    /// The account without an id that was last synced from this DN.
+    pub fn unbound_at(&self, dn: &str) -> Option<&Localpart> {
+        self.by_dn.get(dn)
     }
 
     /// Gives `found` the username that its account has now. Returns the rename that is due if the
     /// entry no longer has that name.
     pub fn resolve(&self, state: &State, found: &mut Found) -> Option<EntryRename> {
         let person = &mut found.person;
+        let unbound = self.unbound_at(&person.entry.dn);
+        if let Some(name) = unbound.filter(|name| found.usernames.contains(name)) {
+            person.username = name.clone();
+        }
         let id = person.entry.id?;
         let namesake = state.users.get(&person.username);
         if namesake.and_then(|user| user.entry.as_ref()?.id) == Some(id) {
             return None;
         }
-        let from = self.0.get(&id)?.clone();
+        let from = self.by_id.get(&id)?.clone();
         let to = std::mem::replace(&mut person.username, from.clone());
         (!found.usernames.contains(&from)).then_some(EntryRename { id, from, to })
     }

@@ -2,14 +2,17 @@
 //!
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
 //! - [`person`], [`template`] and [`groups`] say what entries mean here.
-//! - [`identity`] ties accounts to entries, across renames and reused usernames.
+//! - [`identity`] and [`group_identity`] tie accounts and groups to entries, across renames and reused
+//!   names.
 //! - [`renewal`] compares the directory with the state every few minutes, at the leader.
 //! - [`logins`] asks the directory whether a password is right, at the node where the client is.
+//! - [`warnings`] collects what works but is probably not intended.
 //! - [`check`] tries all of it step by step, for operators.
 
 mod bind;
 mod check;
 mod dn;
+mod group_identity;
 mod groups;
 mod guard;
 mod identity;
@@ -19,6 +22,7 @@ mod renewal;
 mod settings;
 mod sync_worker;
 mod template;
+mod warnings;
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -28,6 +28,8 @@ const PRIMARY_GROUP: &str = "primaryGroupID";
 
 /// The bit of [`CONTROL`] that an administrator sets.
 const DISABLED: u32 = 2;
+/// The bits of workstations and domain controllers.
+const COMPUTER: u32 = 0x1000 | 0x2000;
 /// An administrator has locked the account. Other times tell that somebody has tried out passwords,
 /// which must not end the sessions of its owner.
 const FOR_EVER: &str = "000001010000Z";
@@ -43,6 +45,9 @@ pub struct Found {
     pub usernames: Vec<Localpart>,
     /// The SID of the primary group.
     pub primary_group: Option<Vec<u8>>,
+    /// Whether this is an Active Directory account whose [`CONTROL`] cannot be read.
+    pub lacks_account_control: bool,
+    pub is_computer: bool,
 }
 
 /// What has to be asked for. Some attributes come only to those who name them.
@@ -89,11 +94,15 @@ pub fn read(settings: &Settings, entry: &ldap::Entry, now: Timestamp) -> Result<
         vcard: None,
     };
     person.entry.digest = digest(&person, vcard.as_deref());
+    let is_active_directory =
+        !entry.values(SID).is_empty() || settings.username.eq_ignore_ascii_case("sAMAccountName");
     Ok(Found {
         person,
         vcard,
         usernames: usernames(settings, entry),
         primary_group: primary_group(entry),
+        lacks_account_control: is_active_directory && entry.text(CONTROL).is_none(),
+        is_computer: has_control_bit(entry, COMPUTER),
     })
 }
 
@@ -127,11 +136,15 @@ fn password_fingerprint(entry: &ldap::Entry) -> Option<[u8; 8]> {
     digest.first_chunk().copied().filter(|_| is_salted)
 }
 
-fn is_disabled(entry: &ldap::Entry, now: Timestamp) -> bool {
+fn has_control_bit(entry: &ldap::Entry, mask: u32) -> bool {
     let control = entry
         .text(CONTROL)
         .and_then(|bits| bits.parse::<i64>().ok());
-    let is_off = control.is_some_and(|bits| bits & i64::from(DISABLED) != 0);
+    control.is_some_and(|bits| bits & i64::from(mask) != 0)
+}
+
+fn is_disabled(entry: &ldap::Entry, now: Timestamp) -> bool {
+    let is_off = has_control_bit(entry, DISABLED);
     // In steps of 100 ns. Zero and the largest number mean never.
     let expires = entry
         .text(EXPIRES)

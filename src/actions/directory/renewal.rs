@@ -10,9 +10,10 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::guard::is_odd;
-use super::identity::{Bindings, missing_ids};
+use super::guard::{is_mass_rename, is_odd};
+use super::identity::Bindings;
 use super::settings::Settings;
+use super::warnings::Warnings;
 use super::{Trouble, dn, no_servers, person};
 use crate::actions::credentials::is_admin;
 use crate::actions::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
@@ -21,7 +22,7 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::ldap::{self, Connection, LdapError, Server};
 use crate::state::users::{Command as User, Entry, EntryRename, Person, Renewal};
-use crate::state::{Authority, Command, State};
+use crate::state::{Authority, Command, State, encoding};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// How many people, and about how many bytes of them, are in one command.
@@ -31,8 +32,6 @@ const TOGETHER_BYTES: usize = 256 << 10;
 const NAMED_MAX: usize = 100;
 /// How many accounts are deleted in one renewal.
 const REMOVED_MAX: usize = 1000;
-/// How many accounts one sync may always rename without confirmation.
-const UNCONFIRMED_RENAMES: usize = 3;
 
 /// What came of a renewal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
@@ -51,6 +50,8 @@ pub struct Summary {
     pub removed: usize,
     pub groups: usize,
     pub changed_groups: usize,
+    /// How many groups followed a new name.
+    pub renamed_groups: usize,
     /// What was not done, because it would hit too many.
     pub held: Vec<String>,
     /// How many entries were left out. The first are named.
@@ -83,7 +84,11 @@ pub(super) struct Run<'r> {
     /// The users of each primary group, by its SID.
     pub(super) primary_groups: HashMap<Vec<u8>, Vec<Localpart>>,
     renames: Vec<EntryRename>,
-    without_id: usize,
+    /// How many accounts without an id have a new username at their DN. They cannot be renamed, so
+    /// their entries get new accounts, once it is known that there are few.
+    replacements: usize,
+    accepts_replacements: bool,
+    warnings: Warnings,
     batch: Vec<Person>,
     bytes: usize,
 }
@@ -164,7 +169,9 @@ impl Service {
             names: HashSet::new(),
             primary_groups: HashMap::new(),
             renames: Vec::new(),
-            without_id: 0,
+            replacements: 0,
+            accepts_replacements: is_confirmed,
+            warnings: Warnings::default(),
             batch: Vec::new(),
             bytes: 0,
         };
@@ -173,15 +180,15 @@ impl Service {
             Trouble::at(server, why)
         };
         run.people(&mut connection, &failed).await?;
-        if run.rename().await? {
-            // The renames may have freed names for new users.
+        run.hold_mass_rename();
+        if run.rename().await? || run.replacements > 0 {
+            // Renames may have freed names for new users, and replacements are still to be created.
             run.restart().await?;
             run.people(&mut connection, &failed).await?;
         }
         run.report_identities();
-        run.leavers().await?;
-        // Whoever is missing by mistake must not leave his groups.
-        if run.summary.held.is_empty() {
+        // Users who are missing by mistake must not be removed from their groups.
+        if run.leavers().await? {
             run.groups(&mut connection, &failed).await?;
         }
         let Run {
@@ -194,7 +201,7 @@ impl Service {
         }
         if !summary.held.is_empty() && summary.held != last.held {
             let text = AuditText::with(
-                "people or groups seem to be missing in the directory",
+                "the directory sync waits for confirmation",
                 summary.held.clone(),
             );
             let note = Command::Audit(crate::state::audit::Command::Note);
@@ -213,22 +220,12 @@ impl Service {
         found: person::Found,
     ) -> Result<(), ServiceError> {
         let name = found.person.username.clone();
-        let person = self.with_vcard(&self.local(), found);
+        let mut person = found.person;
+        self.map_vcard(&mut person, found.vcard).await?;
         let (people, adopts) = (vec![person], false);
         let renew = User::Renew(Renewal { people, adopts });
         let text = AuditText::new(format!("{name} came from the directory"));
         self.act(caller, text, Command::Users(renew)).await
-    }
-
-    fn with_vcard(&self, state: &State, found: person::Found) -> Person {
-        let person::Found {
-            mut person, vcard, ..
-        } = found;
-        if let Some(vcard) = vcard {
-            let (split, photo) = self.split_vcard_of_directory(state, &person.username, vcard);
-            (person.vcard, person.entry.photo) = (Some(split.into()), photo);
-        }
-        person
     }
 }
 
@@ -244,26 +241,44 @@ impl Run<'_> {
             let search = settings.search_people(base, &filter);
             let mut results = connection.search(search).await.map_err(failed)?;
             while let Some(entry) = results.next().await.map_err(failed)? {
-                self.take(&bindings, &entry);
+                if let Some(mut found) = self.take(&bindings, &entry) {
+                    self.service
+                        .map_vcard(&mut found.person, found.vcard)
+                        .await?;
+                    self.bytes += encoding::record(&found.person).len();
+                    self.batch.push(found.person);
+                }
                 if self.batch.len() >= TOGETHER || self.bytes >= TOGETHER_BYTES {
                     self.flush().await?;
                 }
             }
+            self.warnings.add_referrals(results.references);
         }
         self.summary.people = self.names.len();
         self.flush().await
     }
 
+    /// Leaves all usernames as they are if too many have changed, which usually means a wrong setting.
+    fn hold_mass_rename(&mut self) {
+        let known = self.state.users.of_directory();
+        let count = self.renames.len() + self.replacements;
+        if self.is_confirmed || !is_mass_rename(known, count, self.percent()) {
+            self.accepts_replacements = true;
+            return;
+        }
+        let action = match self.replacements {
+            0 => "rename their accounts",
+            _ => "replace the accounts that have no id with empty ones",
+        };
+        self.summary.held.push(format!(
+            "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or {action} with hearth directory renew --confirm"
+        ));
+        self.renames.clear();
+        self.replacements = 0;
+    }
+
     /// Renames the accounts whose entries have a new username. Returns whether there were any.
     async fn rename(&mut self) -> Result<bool, ServiceError> {
-        let (known, count) = (self.state.users.of_directory(), self.renames.len());
-        if !self.is_confirmed && count > UNCONFIRMED_RENAMES && is_odd(known, count, self.percent())
-        {
-            self.renames.clear();
-            self.summary.held.push(format!(
-                "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or rename their accounts with hearth directory renew --confirm"
-            ));
-        }
         // One rename can free the name that another one needs.
         loop {
             let state = self.service.read_for(&self.caller).await?;
@@ -299,7 +314,8 @@ impl Run<'_> {
         self.primary_groups.clear();
         self.renames.clear();
         self.summary.reasons.clear();
-        (self.summary.left_out, self.without_id) = (0, 0);
+        self.summary.left_out = 0;
+        self.warnings = Warnings::default();
         Ok(())
     }
 
@@ -309,44 +325,58 @@ impl Run<'_> {
                 "{from} is now {to} in the directory, but keeps the old username while another account has the new one"
             ));
         }
-        let warning = missing_ids(self.settings, self.without_id);
-        self.summary.warnings.extend(warning);
+        self.summary.warnings = self.warnings.messages(self.settings);
     }
 
-    /// Records a user, and queues what has changed.
-    fn take(&mut self, bindings: &Bindings, entry: &ldap::Entry) {
-        let mut found = match person::read(self.settings, entry, Timestamp::now()) {
-            Ok(found) => found,
-            Err(why) => return self.summary.leave_out(why),
-        };
+    /// Records a user. Returns the user if the account has to be created or updated.
+    fn take(&mut self, bindings: &Bindings, entry: &ldap::Entry) -> Option<person::Found> {
+        let read = person::read(self.settings, entry, Timestamp::now());
+        let taken = read.and_then(|found| self.admit(bindings, found));
+        taken.unwrap_or_else(|why| {
+            self.summary.leave_out(why);
+            None
+        })
+    }
+
+    /// Like [`Run::take`]. The error says why the entry gets no account.
+    fn admit(
+        &mut self,
+        bindings: &Bindings,
+        mut found: person::Found,
+    ) -> Result<Option<person::Found>, String> {
         let rename = bindings.resolve(&self.state, &mut found);
         let (name, new) = (&found.person.username, &found.person.entry);
         let old = self.state.users.get(name);
         let former = old.and_then(|old| old.entry.as_ref());
         if former.is_some_and(|former| former.is_other_than(new)) {
-            return self.summary.leave_out(format!(
+            return Err(format!(
                 "{} is a different person than the owner of the account {name}, and gets no account until that one is deleted",
-                entry.dn
+                new.dn
             ));
         }
         let is_local = old.is_some_and(|old| old.is_local());
         let adopts = self.settings.adopts && !is_admin(&self.state, &self.service.jid(name));
         if is_local && !adopts {
-            let why = format!("{name} is the name of a local account, which stays as it is");
-            return self.summary.leave_out(why);
+            return Err(format!(
+                "{name} is the name of a local account, which stays as it is"
+            ));
         }
+        let replaced = bindings.unbound_at(&new.dn);
+        let replaced = replaced.filter(|_| old.is_none() && !self.accepts_replacements);
+        let name = replaced.unwrap_or(name);
+        self.replacements += usize::from(replaced.is_some());
         if !self.names.insert(name.clone()) {
-            let why = format!("{} has the user name of another entry: {name}", entry.dn);
-            return self.summary.leave_out(why);
+            return Err(format!(
+                "{} has the user name of another entry: {name}",
+                new.dn
+            ));
         }
-        self.found.insert(dn::key(&entry.dn), name.clone());
+        self.found.insert(dn::key(&new.dn), name.clone());
         self.renames.extend(rename);
-        self.without_id += usize::from(new.id.is_none());
-        if let Some(sid) = found.primary_group.take() {
-            self.primary_groups
-                .entry(sid)
-                .or_default()
-                .push(name.clone());
+        self.warnings.add_user(&found);
+        if let Some(sid) = &found.primary_group {
+            let members = self.primary_groups.entry(sid.clone()).or_default();
+            members.push(name.clone());
         }
         let is_known = |former: &Arc<Entry>| {
             // Another picture is from a time without a directory.
@@ -358,12 +388,8 @@ impl Run<'_> {
                 && former.gone.is_none()
                 && shows_photo
         };
-        if former.is_some_and(is_known) {
-            return;
-        }
-        self.bytes += found.vcard.as_ref().map_or(0, String::len);
-        let person = self.service.with_vcard(&self.state, found);
-        self.batch.push(person);
+        let is_due = replaced.is_none() && !former.is_some_and(is_known);
+        Ok(is_due.then_some(found))
     }
 
     async fn flush(&mut self) -> Result<(), ServiceError> {
@@ -397,8 +423,9 @@ impl Run<'_> {
             .await
     }
 
-    /// Locks those whom the directory lacks, and deletes those whom it has lacked for long.
-    async fn leavers(&mut self) -> Result<(), ServiceError> {
+    /// Locks those whom the directory lacks, and deletes those whom it has lacked for long. Returns
+    /// `false` if that waits for confirmation.
+    async fn leavers(&mut self) -> Result<bool, ServiceError> {
         let state = self.service.read_for(&self.caller).await?;
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
         let before = self.removal(&state);
@@ -419,7 +446,7 @@ impl Run<'_> {
         }
         if !self.is_confirmed && is_odd(known, missing.len(), self.percent()) {
             self.summary.hold(known, missing.len(), "people");
-            return Ok(());
+            return Ok(false);
         }
         self.summary.left = missing.len();
         for people in missing.chunks(TOGETHER) {
@@ -436,7 +463,7 @@ impl Run<'_> {
             self.service.delete_user(&self.caller, name).await?;
             self.summary.removed += 1;
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Who left before this time is deleted, if that is wanted.

@@ -47,6 +47,16 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
         return xml.close("person");
     }
     places(account, xml)?;
+    if let Some(entry) = user.and_then(|user| user.entry.as_ref()) {
+        if let Some(vcard) = &entry.own_vcard {
+            xml.open("own-vcard", &[])?;
+            xml.raw(&account.shown(vcard))?;
+            xml.close("own-vcard")?;
+        }
+        if let Some(photo) = &entry.own_photo {
+            xml.text("own-photo", &[("type", &photo.kind)], &photo.data)?;
+        }
+    }
     for (_, file) in state.files.of(account.username) {
         let about = [
             ("name", &*file.name),

@@ -149,11 +149,11 @@ properties! {
     /// Whether room creation is restricted; as in Openfire, true means that not everyone may create rooms.
     MUC_CREATION_RESTRICTED: Flag = "xmpp.muc.create.anyone", Flag::new(false);
     /// The JIDs of users and groups that may create rooms when creation is restricted.
-    MUC_CREATORS: List = "xmpp.muc.create.jid", USERS_AND_GROUPS;
+    MUC_CREATORS: List = stored::MUC_CREATORS, USERS_AND_GROUPS;
     /// Whether every local user may create rooms when creation is restricted.
     MUC_ALL_REGISTERED: Flag = "xmpp.muc.create.all-registered", Flag::new(false);
     /// The JIDs of users and groups that may always create rooms.
-    MUC_SYSADMINS: List = "xmpp.muc.sysadmin.jid", USERS_AND_GROUPS;
+    MUC_SYSADMINS: List = stored::MUC_SYSADMINS, USERS_AND_GROUPS;
     /// Whether the name of a destroyed room is blocked from reuse.
     MUC_RETIRE: Flag = "xmpp.muc.room.retireOnDeletion", Flag::new(false);
     /// Whether rooms can have vCards.
@@ -182,9 +182,9 @@ properties! {
     /// Whether everyone may create pubsub nodes.
     PUBSUB_ANYONE_CREATES: Flag = "xmpp.pubsub.create.anyone", Flag::new(true), listed;
     /// The JIDs of users and groups that may create pubsub nodes when not everyone may.
-    PUBSUB_CREATORS: List = "xmpp.pubsub.create.jid", USERS_AND_GROUPS, listed;
+    PUBSUB_CREATORS: List = stored::PUBSUB_CREATORS, USERS_AND_GROUPS, listed;
     /// The JIDs of users and groups that administer all nodes of the pubsub service.
-    PUBSUB_SYSADMINS: List = "xmpp.pubsub.sysadmin.jid", USERS_AND_GROUPS, listed;
+    PUBSUB_SYSADMINS: List = stored::PUBSUB_SYSADMINS, USERS_AND_GROUPS, listed;
     /// The maximum number of nodes of the pubsub service.
     PUBSUB_MAX_NODES: Integer<u32> = "xmpp.pubsub.nodes.max", max_count(100_000);
     /// The maximum number of items per pubsub or PEP node.

@@ -8,6 +8,7 @@ mod avatars;
 mod bookmark_list;
 mod bookmarks;
 mod limits;
+mod mapped_vcards;
 mod moving;
 pub mod names;
 mod photo;

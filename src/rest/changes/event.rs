@@ -111,13 +111,16 @@ impl Filter {
             event["by"] = by.as_str().into();
             event["audit"] = (*audit).into();
         }
-        if let Some((from, to)) = entry.origin.renamed.as_ref()
-            && touch.kind == Kind::Users
-        {
+        let renamed = match touch.kind {
+            Kind::Users => entry.origin.renamed.as_ref(),
+            Kind::Groups => entry.origin.renamed_group.as_ref(),
+            _ => None,
+        };
+        if let Some((from, to)) = renamed {
             match touch.deed {
-                Deed::Deleted if touch.name == *from => event["to"] = format!("users/{to}").into(),
+                Deed::Deleted if touch.name == *from => event["to"] = format!("{kind}/{to}").into(),
                 Deed::Created if touch.name == *to => {
-                    event["from"] = format!("users/{from}").into()
+                    event["from"] = format!("{kind}/{from}").into()
                 }
                 _ => {}
             }

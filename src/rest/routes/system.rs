@@ -597,7 +597,7 @@ pub static OWN_ROUTES: &[Route] = &[
         .gives_json::<Summary>()
         .query(&[boolean(
             "confirm",
-            "Go on although many people or groups are missing there",
+            "Go on although many people or groups are missing or renamed there",
         )])],
     },
 ];

@@ -40,6 +40,13 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
             let rooms = state.rooms.of(&Affiliate::Group(name.clone())).count();
             members(name) + Cost::work(PER_REFERENCE * rooms)
         }
+        RenameEntry(rename) => {
+            let affiliate = Affiliate::Group(rename.from.to_string());
+            let rooms = state.rooms.of(&affiliate).count();
+            // Every room is searched for occupants who are in the group.
+            let search = state.rooms.len() / 10 + state.sessions.len();
+            members(&rename.from) * 2 + Cost::work(PER_REFERENCE * rooms + search)
+        }
         Miss(names) => names.iter().map(|name| members(name)).sum(),
         Create { .. } | Join { .. } | Leave { .. } | JoinOnly { .. } | Renew(_) => Cost::bulk(size),
     }

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 
 pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
 pub use touch::{Deed, Differing, Kind, Touch, differing, merged, touches};
@@ -42,6 +43,9 @@ pub struct Origin {
     pub audited: Option<(String, u64)>,
     /// The old and the new name of a user.
     pub renamed: Option<(String, String)>,
+    /// The old and the new name of a group.
+    #[serde(with = "Since::<3>")]
+    pub renamed_group: Option<(String, String)>,
 }
 
 /// An entry of the ledger.

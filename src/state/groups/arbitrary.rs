@@ -4,7 +4,7 @@ use proptest::collection::{btree_set, vec};
 use proptest::option;
 use proptest::prelude::*;
 
-use super::{Command, Definition, Renewed, Sharing};
+use super::{Command, Definition, GroupRename, Renewed, Sharing};
 use crate::base::jid::BareJid;
 
 fn name() -> impl Strategy<Value = String> {
@@ -50,13 +50,14 @@ fn definition() -> impl Strategy<Value = Definition> {
 }
 
 fn renewed() -> impl Strategy<Value = Renewed> {
-    (name(), vec(jid(), 0..3), vec(jid(), 0..2)).prop_map(|(name, joined, left)| Renewed {
+    let id = option::of(Just([1; 16]));
+    (name(), vec(jid(), 0..3), vec(jid(), 0..2), id).prop_map(|(name, joined, left, id)| Renewed {
         dn: format!("cn={name}").into(),
         name: name.into(),
         description: None,
         joined,
         left,
-        id: None,
+        id,
     })
 }
 
@@ -71,6 +72,11 @@ pub fn command() -> BoxedStrategy<Command> {
         (jid(), groups()).prop_map(|(jid, groups)| Command::JoinOnly { jid, groups }),
         vec(renewed(), 0..3).prop_map(Command::Renew),
         vec(name().prop_map(Into::into), 0..3).prop_map(Command::Miss),
+        (name(), name()).prop_map(|(from, to)| Command::RenameEntry(GroupRename {
+            id: [1; 16],
+            from: from.into(),
+            to: to.into(),
+        })),
     ]
     .boxed()
 }

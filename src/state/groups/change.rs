@@ -38,11 +38,15 @@ impl Groups {
     }
 
     pub(super) fn delete(&mut self, name: &str) -> Result<Output, Refusal> {
-        let (name, _) = self.found(name)?;
+        let (name, old) = self.found(name)?;
         let mut output = self.put(&name, Group::default());
         self.by_name.remove(&name);
-        self.hide_from(&name);
+        self.replace_audience(&name, None);
         output.effects.push(Effect::GroupDeleted(name.to_string()));
+        // Groups have no id before format 3.
+        if old.entry.as_ref().is_some_and(|entry| entry.id.is_some()) {
+            output.effects.push(Effect::DirectoryGroupDeleted(name));
+        }
         Ok(output)
     }
 
@@ -146,13 +150,15 @@ impl Groups {
         output
     }
 
-    /// Nobody is in this group any more. A later one of its name must not see what it saw.
-    fn hide_from(&mut self, name: &Arc<str>) {
+    /// Renames or removes a group wherever others are shared with it. A later group of that name must
+    /// not see what it saw.
+    pub(super) fn replace_audience(&mut self, name: &Arc<str>, new_name: Option<&Arc<str>>) {
         let shown: Vec<Arc<str>> = self.index.shown_to(name).cloned().collect();
         for other in shown {
             if let Some(group) = self.by_name.get(&other) {
                 let mut group = Group::clone(group);
                 group.sharing.with_groups.remove(name);
+                group.sharing.with_groups.extend(new_name.cloned());
                 self.set(&other, group);
             }
         }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Group, Groups, PEOPLE_MAX, Role};
+use super::{Group, Groups, PEOPLE_MAX, Regrouping, Role};
 use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::jid::BareJid;
 use crate::state::users::EntryId;
-use crate::state::{Context, Output, Reply};
+use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
 
 /// Where a group comes from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +22,26 @@ pub struct Entry {
     /// `None` if the directory provides no id, or the group has not been synced since format 3.
     #[serde(with = "Since::<3>")]
     pub id: Option<EntryId>,
+}
+
+impl Entry {
+    /// Whether the entry with this DN and id, which has the name of this group, is a different group.
+    pub fn is_other_than(&self, dn: &str, id: Option<EntryId>) -> bool {
+        match (self.id, id) {
+            (Some(own), Some(other)) => own != other,
+            // The group was removed before it was bound, so the DN is the only evidence.
+            (None, Some(_)) => self.gone.is_some() && !self.dn.eq_ignore_ascii_case(dn),
+            (_, None) => false,
+        }
+    }
+}
+
+/// A directory group has a new name.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupRename {
+    pub id: EntryId,
+    pub from: Arc<str>,
+    pub to: Arc<str>,
 }
 
 /// What is new of a group in the directory.
@@ -37,7 +57,7 @@ pub struct Renewed {
 }
 
 impl Groups {
-    /// A group that was made here keeps its name for itself.
+    /// Skips names that belong to a local group or to a different entry.
     pub(super) fn renew(&mut self, renewed: Vec<Renewed>) -> Output {
         let mut output = Output::default();
         for Renewed {
@@ -50,7 +70,11 @@ impl Groups {
         } in renewed
         {
             let old = self.get(&name).map(|group| Group::clone(group));
-            if old.as_ref().is_some_and(|old| old.entry.is_none()) {
+            let is_other = |old: &Group| {
+                let entry = old.entry.as_ref();
+                entry.is_none_or(|entry| entry.is_other_than(&dn, id))
+            };
+            if old.as_ref().is_some_and(is_other) {
                 continue;
             }
             let mut group = Group {
@@ -67,6 +91,32 @@ impl Groups {
             output.append(self.put(&name, group));
         }
         output
+    }
+
+    /// Renames a group. Nobody joins or leaves it, so nobody loses a room or a right on the way.
+    pub(super) fn rename_entry(&mut self, rename: GroupRename) -> Result<Output, Refusal> {
+        let GroupRename { id, from, to } = rename;
+        let is_bound =
+            |group: &&Arc<Group>| group.entry.as_ref().and_then(|one| one.id) == Some(id);
+        let Some(group) = self
+            .get(&from)
+            .filter(is_bound)
+            .map(|one| Group::clone(one))
+        else {
+            return Err(Refusal::GroupNotFound(from.to_string()));
+        };
+        if self.contains(&to) {
+            return Err(Refusal::GroupExists(to.to_string()));
+        }
+        let before = self.clone();
+        self.set(&from, Group::default());
+        self.by_name.remove(&from);
+        let members = self.set(&to, group).joined;
+        self.replace_audience(&from, Some(&to));
+        let regrouping = Regrouping::new(before, self, &to, members.clone()).map(Arc::new);
+        let mut output = Output::with_effect(Effect::GroupRenamed { from, to, members });
+        output.events.extend(regrouping.map(Event::Regrouped));
+        Ok(output)
     }
 
     /// The directory lacks these groups. They are empty from now on, and keep what was set here.

@@ -30,7 +30,7 @@ use crate::base::formats::Since;
 use crate::base::jid::BareJid;
 
 pub use crowd::Crowd;
-pub use directory::{Entry, Renewed};
+pub use directory::{Entry, GroupRename, Renewed};
 use index::Index;
 pub use regrouping::{Difference, Reach, Regrouping};
 pub use sharing::{Sharing, Ties, Viewer};
@@ -155,6 +155,9 @@ pub enum Command {
     /// The directory lacks these groups. The answer is how many of them are empty since.
     #[serde(serialize_with = "Since::<2>::variant")]
     Miss(Vec<Arc<str>>),
+    /// Renames the group that is bound to a directory entry, with everything that refers to it.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    RenameEntry(GroupRename),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -271,6 +274,7 @@ impl Collection for Groups {
             Command::JoinOnly { jid, groups } => self.join_only(&jid, &groups),
             Command::Renew(renewed) => Ok(self.renew(renewed)),
             Command::Miss(names) => Ok(self.miss(cx, &names)),
+            Command::RenameEntry(rename) => self.rename_entry(rename),
         }
     }
 

@@ -204,6 +204,7 @@ impl Collection for Rooms {
             Effect::GroupDeleted(name) => {
                 self.rename(&Affiliate::Group(name), None, &mut Slice::unlimited())
             }
+            Effect::GroupRenamed { from, to, .. } => self.rename_group(&from, &to),
             Effect::SessionsRegrouped {
                 group,
                 joined,

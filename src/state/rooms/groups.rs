@@ -1,4 +1,4 @@
-//! What it means for occupants that somebody joins or leaves a group.
+//! What it means for occupants that somebody joins or leaves a group, or that a group is renamed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,8 +8,35 @@ use super::event::Cause;
 use super::room::{Address, Occupant, Room};
 use crate::state::Output;
 use crate::state::affiliations::Affiliate;
+use crate::state::cleanups::Slice;
 
 impl Rooms {
+    /// Renames a group in the occupants of all rooms, and then in affiliations. In this order no
+    /// occupant's effective affiliation changes.
+    pub(super) fn rename_group(&mut self, from: &Arc<str>, to: &Arc<str>) -> Output {
+        let members_inside = |(address, room): (Address, &Arc<Room>)| {
+            let members = room
+                .occupants
+                .values()
+                .filter(|one| one.groups.contains(from));
+            let serials: Vec<u64> = members.map(|one| one.serial).collect();
+            (!serials.is_empty()).then_some((address, serials))
+        };
+        let rooms: Vec<_> = self.iter().filter_map(members_inside).collect();
+        for (address, serials) in rooms {
+            let Some(mut room) = self.copy(&address) else {
+                continue;
+            };
+            for serial in serials {
+                change(&mut room, serial, from, false);
+                change(&mut room, serial, to, true);
+            }
+            self.insert(&address, room);
+        }
+        let [from, to] = [from, to].map(|name| Affiliate::Group(name.to_string()));
+        self.rename(&from, Some(&to), &mut Slice::unlimited())
+    }
+
     /// These sessions belong to users who have joined or left a group.
     pub(super) fn regroup(&mut self, group: &Arc<str>, joined: &[u64], left: &[u64]) -> Output {
         let joined = joined.iter().map(|serial| (*serial, true));

@@ -151,6 +151,12 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         }),
         prop::sample::select(vec!["Crew", "Drivers"])
             .prop_map(|name| Effect::GroupDeleted(name.into())),
+        Just(Effect::DirectoryGroupDeleted("Crew".into())),
+        Just(Effect::GroupRenamed {
+            from: "Crew".into(),
+            to: "Team".into(),
+            members: Vec::new(),
+        }),
         Just(Effect::RoomsOrphaned(Vec::new())),
         sessions::arbitrary::jid().prop_map(|user| Effect::GroupChanged {
             name: "Crew".into(),

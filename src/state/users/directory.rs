@@ -11,7 +11,7 @@ use crate::base::formats::Since;
 use crate::base::jid::Localpart;
 use crate::base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use crate::state::difference::difference;
-use crate::state::pubsub::Split;
+use crate::state::pubsub::{AccessModel, Split};
 use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
 
 /// A hash of the attribute that identifies a directory entry for life, such as `entryUUID`.
@@ -42,6 +42,23 @@ pub struct Entry {
     /// A fingerprint of the salted password hash, where the directory has no password timestamp.
     #[serde(with = "Since::<3>")]
     pub password_fingerprint: Option<[u8; 8]>,
+    /// The user's own vCard, kept while the mapped one replaces it.
+    #[serde(with = "Since::<3>")]
+    pub own_vcard: Option<Arc<str>>,
+    /// The user's own avatar, kept while the directory's photo replaces it.
+    #[serde(with = "Since::<3>")]
+    pub own_photo: Option<Arc<OwnPhoto>>,
+}
+
+/// An avatar that is not published at the moment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnPhoto {
+    /// The media type.
+    pub kind: String,
+    /// In Base64.
+    pub data: String,
+    /// Who could see it.
+    pub access: AccessModel,
 }
 
 impl Entry {
@@ -61,6 +78,21 @@ impl Entry {
             && fingerprints.is_none_or(|(own, other)| own == other)
     }
 
+    /// Whether a sync can detect a password change.
+    pub fn shows_password_changes(&self) -> bool {
+        !self.password.is_empty() || self.password_fingerprint.is_some()
+    }
+
+    /// Carries over the user's own vCard and avatar for as long as the directory replaces them.
+    fn keep_own_profile(&mut self, former: &Self) {
+        if self.has_vcard && former.has_vcard {
+            self.own_vcard.clone_from(&former.own_vcard);
+        }
+        if self.photo.is_some() && self.own_photo.is_none() {
+            self.own_photo.clone_from(&former.own_photo);
+        }
+    }
+
     /// Whether the directory keeps the account locked.
     pub fn is_closed(&self) -> bool {
         self.disabled || self.gone.is_some()
@@ -74,7 +106,7 @@ pub struct Person {
     pub name: Option<Box<str>>,
     pub email: Option<Box<str>>,
     pub entry: Entry,
-    /// Left out if the vCard is not made there.
+    /// The mapped vCard, or the user's own when the mapping ends. `None` changes nothing.
     pub vcard: Option<Arc<Split>>,
 }
 
@@ -165,11 +197,14 @@ impl Users {
             username,
             name,
             email,
-            entry,
+            mut entry,
             vcard,
         } = person;
         let mut output = Output::default();
         let former = old.as_ref().and_then(|old| old.entry.clone());
+        if let Some(former) = &former {
+            entry.keep_own_profile(former);
+        }
         let is_same_password = |former: &Arc<Entry>| former.has_same_password(&entry);
         let keeps_keys = former.as_ref().is_some_and(is_same_password);
         if old.is_none() {

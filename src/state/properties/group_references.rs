@@ -1,0 +1,74 @@
+//! Keeps the properties that grant rights to a group pointing at that group, not at its name.
+
+use super::{
+    ADMIN_GROUP, MUC_CREATORS, MUC_SYSADMINS, PUBSUB_CREATORS, PUBSUB_SYSADMINS, Properties,
+};
+use crate::base::groupjid;
+use crate::base::jid::{BareJid, Domain};
+use crate::base::userref::{Reference, reference};
+use crate::state::{Context, Event, Output};
+
+const JID_LISTS: [&str; 4] = [
+    MUC_CREATORS,
+    MUC_SYSADMINS,
+    PUBSUB_CREATORS,
+    PUBSUB_SYSADMINS,
+];
+
+impl Properties {
+    pub(super) fn rename_group(
+        &mut self,
+        cx: &Context,
+        from: &str,
+        to: &str,
+        members: Vec<BareJid>,
+    ) -> Output {
+        // The property can name a group before it exists.
+        let becomes_admin_group = self.value(ADMIN_GROUP) == Some(to);
+        let mut output = self.replace_group(cx, from, Some(to));
+        if becomes_admin_group {
+            output.append(self.regroup(cx, |group| group.extend(members)));
+        }
+        output
+    }
+
+    /// Renames a group in all properties that name it, or removes it from them.
+    pub(super) fn replace_group(&mut self, cx: &Context, from: &str, to: Option<&str>) -> Output {
+        let mut changes = Vec::new();
+        if self.value(ADMIN_GROUP) == Some(from) {
+            changes.push((ADMIN_GROUP, to.unwrap_or_default().to_owned()));
+        }
+        for key in JID_LISTS {
+            let list = self.value(key).unwrap_or_default();
+            changes.extend(replaced(list, from, to, &cx.domain).map(|list| (key, list)));
+        }
+        let keys: Vec<&str> = changes.iter().map(|(key, _)| *key).collect();
+        let mut output = Output {
+            note: (!keys.is_empty()).then(|| format!("also changed: {}", keys.join(", "))),
+            ..Output::default()
+        };
+        for (key, value) in changes {
+            if value.is_empty() {
+                self.stored.remove(key);
+            } else {
+                self.set(key.into(), value);
+            }
+            output.events.push(Event::PropertyChanged(key.into()));
+        }
+        output
+    }
+}
+
+/// A comma-separated list with the JID of a group replaced or removed. `None` if it lacks that group.
+fn replaced(list: &str, from: &str, to: Option<&str>, domain: &Domain) -> Option<String> {
+    let entries = list
+        .split(',')
+        .map(str::trim)
+        .filter(|entry| !entry.is_empty());
+    let is_group =
+        |entry: &&str| matches!(reference(entry), Ok(Reference::Group(name)) if name == from);
+    let (found, mut others): (Vec<&str>, Vec<&str>) = entries.partition(is_group);
+    let new = to.map(|to| groupjid::encode(to, domain).to_string());
+    others.extend(new.as_deref());
+    (!found.is_empty()).then(|| others.join(","))
+}
