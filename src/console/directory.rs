@@ -4,6 +4,7 @@ use maud::{Markup, html};
 
 use crate::actions::directory::{Check, Summary};
 use crate::base::secrets::Secret;
+use crate::state::State;
 
 use super::fault::{Fault, Result};
 use super::fields::link;
@@ -12,12 +13,11 @@ use super::request::Call;
 use super::words::count;
 
 pub async fn show(call: &Call) -> Result<Shown> {
-    Ok(page(call, Markup::default()))
+    Ok(page(call, &call.state, Markup::default()))
 }
 
 /// `outcome` is what came of the form before.
-fn page(call: &Call, outcome: Markup) -> Shown {
-    let state = &call.state;
+fn page(call: &Call, state: &State, outcome: Markup) -> Shown {
     let groups = state.groups.iter();
     let groups = groups.filter(|(_, group)| group.entry.is_some()).count();
     let main = html! {
@@ -28,7 +28,7 @@ fn page(call: &Call, outcome: Markup) -> Shown {
                 (count(groups, "group", "groups")) ". They are changed there, and renewed every few minutes."
             }
         } @else {
-            p { "None is set. Begin with the setting " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) ". The settings have the names that Openfire has for them." }
+            p { "None is set. Set " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) " last, because it starts the sync. The settings have the names that Openfire has for them." }
         }
         p { (call.anchor(&link("settings", &[("find", "ldap.")]), "All settings of the directory")) }
         (outcome)
@@ -64,7 +64,8 @@ pub async fn act(call: &Call) -> Result<Done> {
         }
         _ => return Err(Fault::unknown_form()),
     };
-    Ok(Done::Asks(page(call, outcome)))
+    // The state of the request is from before the sync.
+    Ok(Done::Asks(page(call, &service.local(), outcome)))
 }
 
 fn checked(check: &Check) -> Markup {
@@ -86,12 +87,12 @@ fn renewed(call: &Call, summary: &Summary) -> Markup {
         @for warning in &summary.warnings { p.notice { span { (warning) } } }
         @for held in &summary.held { p.notice { span { (held) } } }
         @if !summary.held.is_empty() {
-            (call.act("directory", "renew", &[("confirmed", "yes")], "They have really left: lock them"))
+            (call.act("directory", "renew", &[("confirmed", "yes")], "Confirm these changes"))
         }
         p {
             (count(summary.people, "person", "people")) " found: " (summary.came) " new, " (summary.changed) " changed, "
             (summary.renamed) " renamed, "
-            (summary.left) " left. " (count(summary.changed_groups, "group has", "groups have")) " changed."
+            (summary.left) " left. " (count(summary.changed_groups, "group has", "groups have")) " changed, " (summary.renamed_groups) " renamed."
         }
         @if !summary.reasons.is_empty() {
             p { (count(summary.left_out, "entry was", "entries were")) " left out:" }

@@ -17,8 +17,8 @@ use super::fields::link;
 use super::listing::{Listing, Row};
 use super::pages::{Done, Shown};
 use super::request::Call;
-use super::words::{count, number};
-use super::{audit, changed, sharing};
+use super::words::{count, number, time};
+use super::{audit, changed, managed, sharing};
 
 /// Somebody in the group.
 impl Row for (&BareJid, Role) {
@@ -51,14 +51,24 @@ fn named(call: &Call) -> Result<(&str, &Arc<Group>)> {
 
 pub async fn show(call: &Call) -> Result<Shown> {
     let (name, group) = named(call)?;
-    if call.query.get("do") == "delete" && call.may_send("group", "delete") {
+    let entry = managed::group(call, name);
+    let may_delete =
+        call.may_send("group", "delete") && entry.is_none_or(|entry| entry.gone.is_some());
+    if call.query.get("do") == "delete" && may_delete {
         return Ok(deletion(call, name, group));
     }
     let main = html! {
-        h1 { (name) " " small { (count(group.len(), "person", "people")) } }
+        h1 { (name) " " small { (count(group.len(), "person", "people")) (managed::group_tag(call, name)) } }
+        @if let Some(entry) = entry {
+            dl.facts {
+                div { dt { "Comes from the directory" } dd.mono { (entry.dn) } }
+                @if let Some(gone) = entry.gone { div { dt { "Removed there" } dd { (time(gone)) } } }
+            }
+            p.quiet { "Name, description and members are changed in the directory." }
+        }
         (people(call, name, group).await)
         @if call.may_send("group", "edit") {
-            h2 { "Settings" a href=(link("group", &[("name", name), ("do", "delete")])) { "Delete the group…" } }
+            h2 { "Settings" @if may_delete { a href=(link("group", &[("name", name), ("do", "delete")])) { "Delete the group…" } } }
             (settings(call, name, group))
         } @else { p { (group.description.as_deref().unwrap_or_default()) } }
         @if call.may_read(Area::Audit) { h2 { "History" } (audit::about(call, name).await?) }
@@ -73,7 +83,7 @@ fn settings(call: &Call, name: &str, group: &Group) -> Markup {
             (changed::mark(call, &Item::Group(name.to_owned()), &described(group)))
             input type="hidden" name="name" value=(name);
             label for="about" { "Description" }
-            input id="about" name="about" value=(call.filled("about", group.description.as_deref().unwrap_or_default())) maxlength="255" autocomplete="off";
+            input id="about" name="about" value=(call.filled("about", group.description.as_deref().unwrap_or_default())) maxlength="255" autocomplete="off" readonly[managed::group(call, name).is_some()];
             (sharing::fields(call, name, group))
             (call.button("main", "Save"))
         }
@@ -87,10 +97,11 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
         people.map(move |(jid, role)| (Some(jid) > after.as_ref()).then_some((jid, role)))
     };
     let listing = Listing::read(call, "group", rows).await;
+    let is_local = managed::group(call, name).is_none();
     html! {
         @if listing.rows.is_empty() { p.empty { "Nobody is in this group." } } @else {
             div.scroll { table {
-                thead { tr { (listing.column(call, "", "jid", "User")) th { "Full name" } (listing.column(call, "", "role", "Role")) th { span.unseen { "Actions" } } } }
+                thead { tr { (listing.column(call, "", "jid", "User")) th { "Full name" } (listing.column(call, "", "role", "Role")) @if is_local { th { span.unseen { "Actions" } } } } }
                 tbody { @for (jid, role) in &listing.rows {
                     @let user = call.state.users.get(jid.node().unwrap_or_default());
                     @let user = user.filter(|_| call.may_read(Area::Users));
@@ -98,17 +109,19 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
                         td { (call.anchor(&link("user", &[("name", jid.node().unwrap_or_default())]), jid.as_str())) }
                         td { (user.and_then(|user| user.name.as_deref()).unwrap_or_default()) }
                         td { (title(*role)) }
-                        td { (call.act("group", "remove", &[("name", name), ("user", jid)], "Remove")) }
+                        @if is_local { td { (call.act("group", "remove", &[("name", name), ("user", jid)], "Remove")) } }
                     }
                 } }
             } }
         }
         (listing.more(call))
-        (call.form("tools", "group", "add", html! {
-            input type="hidden" name="name" value=(name);
-            input type="text" name="user" aria-label="User" placeholder="Name of a user" required autocapitalize="none";
-            (call.button("", "Add"))
-        }))
+        @if is_local {
+            (call.form("tools", "group", "add", html! {
+                input type="hidden" name="name" value=(name);
+                input type="text" name="user" aria-label="User" placeholder="Name of a user" required autocapitalize="none";
+                (call.button("", "Add"))
+            }))
+        }
     }
 }
 
@@ -163,8 +176,13 @@ pub async fn act(call: &Call) -> Result<Done> {
         }
         "edit" => {
             let caller = changed::unless_changed(call, Item::Group(name.to_owned()));
+            // A browser drops line breaks from the read-only field, which would count as a change.
+            let description = match call.state.groups.get(name) {
+                Some(group) if managed::group(call, name).is_some() => group.description.as_deref(),
+                _ => Some(call.form.get("about")),
+            };
             let group = Description {
-                description: Some(call.form.get("about").to_owned()),
+                description: description.map(str::to_owned),
                 shared: call.form.has("shared"),
                 sharing: Some(sharing::read(call)),
                 ..Description::default()

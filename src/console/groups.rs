@@ -14,8 +14,8 @@ use super::fields::link;
 use super::listing::{Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::request::Call;
-use super::sharing;
 use super::words::{count, id, number};
+use super::{managed, sharing};
 
 impl Row for (&Arc<str>, &Arc<Group>) {
     const FIELDS: &'static [&'static str] = &["name", "description", "shared", "people"];
@@ -63,7 +63,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
                 } }
                 tbody { @for (name, group) in &listing.rows {
                     tr id=(call.row(id("group", name))) {
-                        td { a href=(link("group", &[("name", name)])) { b { (name) } } }
+                        td { a href=(link("group", &[("name", name)])) { b { (name) } } (call.value(&id("source", name), managed::group_tag(call, name))) }
                         (call.cell(&id("people", name), "n", number(group.len() as u64)))
                         (call.cell(&id("shared", name), "", sharing::brief(group)))
                         (call.cell(&id("about", name), "less", group.description.as_deref().unwrap_or_default()))

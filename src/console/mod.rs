@@ -33,6 +33,7 @@ mod layout;
 mod listing;
 mod live;
 mod login;
+mod managed;
 mod moved;
 mod node;
 mod overview;

@@ -6,11 +6,13 @@ use maud::{Markup, html};
 use serde_json::Value;
 
 use crate::base::jid::{BareJid, Localpart};
+use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
 use crate::state::pubsub::{Address, Affiliation, Host, Item, Node, service};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
 use super::listing::{Listing, Row};
+use super::managed;
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;
@@ -91,6 +93,15 @@ impl<'p> Place<'p> {
 
     /// The button that begins to remove a node, or an item of it.
     fn removal(&self, call: &Call, what: &[(&str, &str)], label: &str) -> Markup {
+        let is_avatar = [AVATAR_DATA, AVATAR_METADATA]
+            .iter()
+            .any(|node| what.contains(&("node", *node)));
+        if let Host::Account(name) = &self.host
+            && is_avatar
+            && managed::user(call, name).is_some_and(|entry| entry.photo.is_some())
+        {
+            return html! { span.tag { "directory" } };
+        }
         call.act(self.page, "unpublish", &self.with(what), label)
     }
 }

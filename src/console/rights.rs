@@ -61,7 +61,11 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     html! {
         @if is_admin(&call.state, &call.service().jid(name)) {
             p { (name) " is an administrator and may change everything." }
-            (call.act("user", "dismiss", &about, "No administrator any more"))
+            @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
+                p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
+            } @else {
+                (call.act("user", "dismiss", &about, "No administrator any more"))
+            }
         } @else {
             @match &user.rights {
                 Some(rights) => p { (name) " is an assistant: " (described(rights)) "." },

@@ -20,7 +20,9 @@ use super::pages::{Done, Shown};
 use super::permission::Tab;
 use super::request::Call;
 use super::words::{number, time};
-use super::{audit, changed, contacts, devices, files, pubsub, quotas, rights, sessions, users};
+use super::{
+    audit, changed, contacts, devices, files, managed, pubsub, quotas, rights, sessions, users,
+};
 
 /// How many rooms are shown.
 const SHOWN_MAX: usize = 200;
@@ -51,7 +53,7 @@ fn named(call: &Call) -> Result<(Localpart, &Arc<User>)> {
 pub async fn show(call: &Call) -> Result<Shown> {
     let (name, user) = named(call)?;
     let tabs = call.tabs("user", &name, TABS)?;
-    if call.query.get("do") == "delete" && call.may_send("user", "delete") {
+    if call.query.get("do") == "delete" && may_delete(call, &name) {
         return Ok(deletion(call, &name));
     }
     let content = match call.query.get("tab") {
@@ -79,15 +81,17 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(Shown::new(format!("{name} · Users"), main))
 }
 
+fn may_delete(call: &Call, name: &Localpart) -> bool {
+    let entry = managed::user(call, name);
+    call.may_send("user", "delete") && entry.is_none_or(|entry| entry.gone.is_some())
+}
+
 fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
     let [full, mail] = [&user.name, &user.email].map(|text| text.as_deref().unwrap_or_default());
     let may_change = rights::may_change(call, name, user);
-    // The directory refuses what is changed there.
-    let entry = user.entry.as_ref();
-    let entry = entry.filter(|_| call.state.properties.has_directory());
+    let entry = managed::user(call, name);
     let may_edit = may_change && entry.is_none() && call.may_send("user", "edit");
     let may_unlock = may_change && entry.is_none_or(|entry| !entry.is_closed());
-    let may_delete = may_change && entry.is_none_or(|entry| entry.gone.is_some());
     let has_own_avatar =
         call.state.pubsub.avatar(name).is_some() && entry.is_none_or(|entry| entry.photo.is_none());
     let about = [("name", name.as_str())];
@@ -102,6 +106,9 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             div { dt { "Created" } dd { (time(user.created)) } }
             div { dt { "Last changed" } dd { (time(user.modified)) } }
             @if let Some(at) = call.state.sessions.last_seen(name) { div { dt { "Last online" } dd { (time(at)) } } }
+            @if let Some(since) = call.state.lockouts.since(name) {
+                div { dt { "Locked" } dd { (time(since)) ", " (managed::lock_reason(call, name)) } }
+            }
             @if let Some(entry) = &user.entry {
                 div { dt { "Comes from the directory" } dd.mono { (entry.dn) } }
                 @if let Some(gone) = entry.gone { div { dt { "Has left it" } dd { (time(gone)) } } }
@@ -113,7 +120,7 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
             (call.act("sessions", "end-all", &about, "End all sessions"))
             @if may_change && has_own_avatar { (call.act("user", "remove-avatar", &about, "Remove the avatar")) }
             (call.act("export", "export", &about, "Download all data"))
-            @if may_delete && call.may_send("user", "delete") { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
+            @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
         @if entry.is_some() { p.quiet { "Name, mail and password are changed in the directory." } }
         @if may_change && entry.is_none() { (changes(call, name, user, [full, mail])) }
@@ -170,7 +177,7 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
     let all: Vec<_> = call.state.groups.of(&jid).collect();
     html! {
         @if all.is_empty() { p.empty { (name) " is in no group." } } @else {
-            ul { @for group in all { li { a href=(link("group", &[("name", group)])) { (group) } } } }
+            ul { @for group in all { li { a href=(link("group", &[("name", group)])) { (group) } (managed::group_tag(call, group)) } } }
         }
         (call.form("tools", "user", "join", html! {
             input type="hidden" name="name" value=(name);
@@ -188,7 +195,11 @@ async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
         @match vcard {
             Some(vcard) => {
                 pre { (vcard) }
-                (call.act("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
+                @if managed::user(call, name).is_some_and(|entry| entry.has_vcard) {
+                    p.quiet { "This vCard comes from the directory (ldap.vcard-mapping)." }
+                } @else {
+                    (call.act("user", "delete-vcard", &[("name", name), ("tab", "vcard")], "Delete the vCard"))
+                }
             },
             None => p.empty { (name) " has no vCard. Clients create it." },
         }

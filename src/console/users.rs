@@ -16,6 +16,7 @@ use crate::state::users::User;
 use super::fault::{Fault, Result};
 use super::fields::link;
 use super::listing::{Listing, Row, search};
+use super::managed;
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{count, id, time};
@@ -101,7 +102,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
     }
 }
 
-/// Whether somebody is online, locked, an administrator or an assistant.
+/// Whether somebody is online, locked, from the directory, an administrator or an assistant.
 pub fn state(call: &Call, name: &Localpart) -> Markup {
     let sessions = call.state.sessions.of(name).count();
     let is_admin = is_admin(&call.state, &call.service().jid(name));
@@ -109,6 +110,7 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
     html! {
         @if call.state.lockouts.contains(name) {
             span.keep { span.bad aria-hidden="true" { "■" } " locked" }
+            " " span.quiet { "(" (managed::lock_reason(call, name)) ")" }
         } @else if !call.may_read(Area::Sessions) {
         } @else if sessions > 0 {
             span.keep { span.good aria-hidden="true" { "●" } " online" }
@@ -116,6 +118,7 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
         } @else {
             span.quiet.keep { span aria-hidden="true" { "○" } " offline" }
         }
+        @if managed::user(call, name).is_some() { " " span.tag { "directory" } }
         @if is_admin { " " span.tag { "administrator" } }
         @if user.is_some_and(|user| user.rights.is_some()) { " " span.tag { "assistant" } }
     }

@@ -1,0 +1,107 @@
+"""The console marks what comes from the directory, says why an account is locked, and offers nothing that would be refused."""
+
+import re
+
+import pytest
+import requests
+
+import test_directory_identity as identity
+from conftest import PASSWORD, create_user
+from slapd import OPEN, entry
+from test_directory import PHOTO, VCARD, change, renew, use
+from test_directory_groups import ADMIN_GROUP, group, sync
+from test_directory_identity import delete, dn, user
+
+slapd, node = identity.slapd, identity.node
+
+
+class Console:
+    def __init__(self, node):
+        self.url, self.session = f"{node.url}/console/", requests.Session()
+        self.session.headers["Origin"] = node.url
+        self.session.post(self.url + "login", data={"name": "admin", "password": PASSWORD})
+
+    def page(self, path):
+        answer = self.session.get(self.url + path)
+        assert answer.status_code == 200, answer.text
+        return re.search("<main.*</main>", answer.text, re.DOTALL)[0]
+
+    def actions(self, path):
+        """The forms of a page, and its link to the deletion."""
+        return set(re.findall('(?:name="do" value="|do=)([a-z-]+)', self.page(path)))
+
+    def value(self, path, element_id):
+        """The text of a table cell, from this element on."""
+        return text(re.search(f'id="{element_id}"[^>]*>(.*?)</td>', self.page(path))[1])
+
+    def send(self, path, action, **fields):
+        page = self.page(path)
+        hidden = dict(re.findall('type="hidden" name="([^"]*)" value="([^"]*)"', page))
+        answer = self.session.post(self.url + path.split("?")[0], data=hidden | {"do": action} | fields)
+        assert answer.status_code == 200, answer.text
+        return text(answer.text)
+
+
+def text(html):
+    return " ".join(re.sub("<[^>]*>", "", html).split())
+
+
+@pytest.fixture
+def console(node):
+    return Console(node)
+
+
+def test_users_show_their_source_and_why_they_are_locked(slapd, node, console):
+    create_user(node, "bot")
+    sync(slapd, node, delete("bob"), delete("cid"))
+    for name in ("cid", "dee", "bot"):
+        assert node.api("POST", f"/lockouts/{name}").status_code == 201
+    assert {name: console.value("users", f"state-{name}") for name in ("ann", "bob", "cid", "dee", "bot")} == {
+        "ann": "○ offline directory",
+        "bob": "■ locked (removed from the directory) directory",
+        "cid": "■ locked (by an administrator, and removed from the directory) directory",
+        "dee": "■ locked (by an administrator) directory",
+        "bot": "■ locked (by an administrator)",
+    }
+    assert "removed from the directory" in console.page("user?name=bob")
+    offered = {name: console.actions(f"user?name={name}") & {"edit", "rename", "unlock", "delete"} for name in ("ann", "bob", "dee", "bot")}
+    assert offered == {"ann": set(), "bob": {"delete"}, "dee": {"unlock"}, "bot": {"edit", "rename", "unlock", "delete"}}
+    assert "delete" not in console.actions("user?name=ann&do=delete")
+
+
+def test_a_disabled_account_says_so(slapd, node, console):
+    account = {"objectClass": "user", "sAMAccountName": "off", "uid": "off", "cn": "off", "sn": "X", "userAccountControl": 514}
+    sync(slapd, node, entry(dn("off"), **account))
+    assert "locked (disabled or expired in the directory)" in console.value("users", "state-off")
+    assert "unlock" not in console.actions("user?name=off")
+
+
+def test_a_mapped_vcard_and_rights_from_a_group_cannot_be_removed(slapd, node, console):
+    use(node, {"ldap.vcard-mapping": VCARD, ADMIN_GROUP: "Chiefs"})
+    sync(slapd, node, change(dn("ann"), jpegPhoto=PHOTO), group("Chiefs", "ann"))
+    for tab, action in (("", "remove-avatar"), ("vcard", "delete-vcard"), ("published", "unpublish"), ("rights", "dismiss")):
+        assert action not in console.actions(f"user?name=ann&tab={tab}")
+    assert "urn:xmpp:avatar:data" in console.page("user?name=ann&tab=published")
+    assert "remove ann from the group Chiefs" in text(console.page("user?name=ann&tab=rights"))
+    assert "Chiefs directory" in text(console.page("user?name=ann&tab=groups"))
+
+
+def test_groups_show_their_source_and_offer_only_sharing(slapd, node, console):
+    assert node.api("POST", "/groups", json={"name": "Local", "members": ["ann"]}).status_code == 201
+    sync(slapd, node, group("Sales", "ann", description="two\nlines"), group("Old", "bob"))
+    sync(slapd, node, delete("Old"))
+    names = ("Local", "Sales", "Old")
+    assert [console.value("groups", f"source-{name}") for name in names] == ["", "directory", "removed from the directory"]
+    assert [console.actions(f"group?name={name}") for name in names] == [{"add", "remove", "edit", "delete"}, {"edit"}, {"edit", "delete"}]
+    assert dn("Sales") in console.page("group?name=Sales")
+    assert "is saved" in console.send("group?name=Sales", "edit", about="twolines", shared="on")
+    assert node.api("GET", "/groups/Sales").json()["shared"]
+
+    assert node.api("DELETE", "/system/properties/ldap.host").status_code == 200
+    assert console.value("groups", "source-Sales") == "" and "add" in console.actions("group?name=Sales")
+
+
+def test_the_directory_page_counts_what_the_sync_has_just_added(slapd, node, console):
+    assert renew(node)["people"] == 5
+    slapd.modify(OPEN, user("fay") + "\n" + group("Sales", "fay"))
+    assert "6 accounts come from there, and 1 group." in console.send("directory", "renew")
