@@ -44,6 +44,7 @@ pub mod properties;
 pub mod pubsub;
 pub mod quotas;
 pub mod relays;
+pub mod retraction;
 mod rights;
 pub mod rooms;
 pub mod rosters;

@@ -121,6 +121,10 @@ impl FrozenState for Arc<State> {
         self.messages.erased.clone()
     }
 
+    fn retracted(&self) -> Erased {
+        self.messages.retracted.clone()
+    }
+
     fn payloads(&self) -> Vec<u64> {
         let mut numbers: Vec<u64> = self.pubsub.used_payloads().collect();
         numbers.sort_unstable();

@@ -29,6 +29,11 @@ pub trait FrozenState: Send + 'static {
     /// The messages within these keys that are erased.
     fn erased(&self) -> Erased;
 
+    /// The messages whose records were overwritten with tombstones.
+    fn retracted(&self) -> Erased {
+        Erased::default()
+    }
+
     /// The keys of [`Ledger::Payloads`] that it really refers to, in order. There may be others
     /// between them.
     fn payloads(&self) -> Vec<u64>;

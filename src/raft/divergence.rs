@@ -25,6 +25,7 @@ use super::storage::Space;
 use super::types::{LogId, Vote};
 use crate::actors::Replica;
 use crate::state::Ledger;
+use crate::state::messages::is_same_message;
 
 const FILE: &str = "diverged";
 
@@ -162,7 +163,8 @@ impl<R: Replica> SnapshotCheck<R> {
             _ => value.clone(),
         };
         let ours = self.node.ledgers().get(space, key)?;
-        if ours.is_none_or(|ours| ours == theirs) {
+        let is_tombstone = |ours: &[u8]| space == Space::Archive && is_same_message(ours, &theirs);
+        if ours.is_none_or(|ours| ours == theirs || is_tombstone(&ours)) {
             return Ok(());
         }
         let finding = format!("record {key} of the {space:?} ledger differs from the leader's");

@@ -16,6 +16,8 @@ pub struct GivenUp {
     /// The entries of the feed that have not expired.
     pub changes: watch::Sender<Range<u64>>,
     pub messages: watch::Sender<GivenUpMessages>,
+    /// The messages that were overwritten with tombstones. A node that is behind may still have them.
+    pub retracted: watch::Sender<Erased>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -39,6 +41,7 @@ impl GivenUp {
                 has_expired
             });
         }
+        self.retracted.send_replace(state.retracted());
         let erased = state.erased();
         self.messages.send_if_modified(|known| {
             let is_new = !known.erased.is_same(&erased);

@@ -74,13 +74,19 @@ impl StartMode {
         }
     }
 
-    fn network(&self, identity: &Identity, ledgers: Ledgers, addresses: PeerAddresses) -> Network {
+    fn network<R>(
+        &self,
+        identity: &Identity,
+        deps: &Dependencies<R>,
+        addresses: PeerAddresses,
+    ) -> Network {
         match self {
             Self::Standalone => Network::none(),
             Self::Clustered { dialer, .. } => Network::new(
                 identity.cluster_id,
                 dialer.clone(),
-                Arc::new(ledgers),
+                Arc::new(deps.ledgers.clone()),
+                deps.given_up.retracted.subscribe(),
                 addresses,
             ),
         }
@@ -199,7 +205,7 @@ async fn start<R: Replica>(
     let peer_addresses = PeerAddresses::default();
     let snapshot = deps.snapshots.newest();
     let snapshot = snapshot.and_then(|newest| newest.meta.last_log_id);
-    let network = mode.network(&identity, deps.ledgers.clone(), peer_addresses.clone());
+    let network = mode.network(&identity, &deps, peer_addresses.clone());
     let mut settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
     if matches!(mode, StartMode::Standalone) {
         // It sends no heartbeats, but elects itself at the first tick, which this interval scales.

@@ -216,7 +216,7 @@ impl Output {
 }
 
 /// A store on disk for data that is too large for memory. It grows at its end: the state counts the
-/// keys from 1, and says which ones are gone.
+/// keys from 1, and says which ones are gone. Only a retracted message is ever overwritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Ledger {
     /// Entries of the audit log, by their number.

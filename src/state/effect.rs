@@ -21,6 +21,7 @@ use super::pubsub::{Host, Revision, Split};
 use super::rights::Rights;
 use super::rooms::{Address, GroupchatMessage};
 use super::sessions::{Departure, EndReason, Session};
+use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 
 /// Something that happened to one collection. Others follow within the same log entry, and cannot
@@ -139,6 +140,24 @@ pub enum Effect {
         message: u64,
         place: Place,
     },
+    /// Messages to a room were replaced with tombstones.
+    RoomMessagesRetracted {
+        address: Address,
+        messages: Vec<u64>,
+        /// The times of those that set the subject.
+        subjects: Vec<Timestamp>,
+        /// The text that the history has in their place.
+        placeholder: Box<str>,
+    },
+    /// A room announces a moderation. The notice is in the archive.
+    RoomMessageModerated {
+        address: Address,
+        notice: Arc<GroupchatMessage>,
+        /// See [`Message::stanza`].
+        stanza: Arc<str>,
+        /// How many messages the history keeps.
+        keep: u32,
+    },
     /// A message that was said to a room on another server belongs to its history.
     RoomMessageRestored {
         address: Address,
@@ -254,6 +273,8 @@ impl Effect {
             | Self::RoomsInherited { .. }
             | Self::RoomMessageSent { .. }
             | Self::RoomMessageErased { .. }
+            | Self::RoomMessagesRetracted { .. }
+            | Self::RoomMessageModerated { .. }
             | Self::RoomMessageRestored { .. }
             | Self::RoomPictureChanged(_) => &[Rooms],
             Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
@@ -285,7 +306,9 @@ impl Effect {
     pub fn is_traffic(&self) -> bool {
         match self {
             Self::RoomMessageSent { is_subject, .. } => !is_subject,
+            Self::RoomMessagesRetracted { subjects, .. } => subjects.is_empty(),
             Self::SessionAvailable(_)
+            | Self::RoomMessageModerated { .. }
             | Self::MessageOffered(_)
             | Self::MessageSent(_)
             | Self::MessageArrived(_)

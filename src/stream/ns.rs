@@ -80,6 +80,18 @@ pub const RECEIPTS: &str = "urn:xmpp:receipts";
 pub const MARKERS: &str = "urn:xmpp:chat-markers:0";
 /// Reactions to messages (XEP-0444).
 pub const REACTIONS: &str = "urn:xmpp:reactions:0";
+/// Corrections of messages (XEP-0308).
+pub const CORRECT: &str = "urn:xmpp:message-correct:0";
+/// Message retraction (XEP-0424).
+pub const RETRACT: &str = "urn:xmpp:message-retract:1";
+/// Message retraction before version 0.4 of XEP-0424.
+pub const RETRACT_0: &str = "urn:xmpp:message-retract:0";
+/// Moderated message retraction (XEP-0425).
+pub const MODERATE: &str = "urn:xmpp:message-moderate:1";
+/// Moderated message retraction before version 0.3 of XEP-0425.
+pub const MODERATE_0: &str = "urn:xmpp:message-moderate:0";
+/// Message fastening (XEP-0422), which those older versions use to name a message.
+pub const FASTEN: &str = "urn:xmpp:fasten:0";
 /// The message archive (XEP-0313).
 pub const ARCHIVE: &str = "urn:xmpp:mam:2";
 /// How a message is to be handled (XEP-0334).

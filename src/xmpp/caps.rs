@@ -32,6 +32,8 @@ const SERVER: &[&str] = &[
     ns::CARBONS,
     ns::CAPS,
     ns::OFFLINE,
+    ns::RETRACT,
+    ns::RETRACT_0,
 ];
 
 /// What stands for the program.

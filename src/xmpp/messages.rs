@@ -138,15 +138,20 @@ pub fn is_logged(stanza: &Element) -> bool {
     if stanza.attr("type") != Some("groupchat") {
         return has_to_be_stored(stanza);
     }
-    has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || has_hint(stanza, "store")
+    has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || is_worth_storing(stanza)
 }
 
-/// Whether the message waits for who is away: everything but chat states alone (XEP-0160 §3).
+/// Whether a message to a user is stored, and waits while the user is offline.
 fn has_to_be_stored(stanza: &Element) -> bool {
     let kind = stanza.attr("type").unwrap_or("normal");
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
-    is_for_user
-        && !has_hint(stanza, "no-store")
+    is_for_user && is_worth_storing(stanza)
+}
+
+/// Everything but chat states is stored, between users and in rooms, unless a hint says otherwise
+/// (XEP-0160 §3, XEP-0334).
+pub fn is_worth_storing(stanza: &Element) -> bool {
+    !has_hint(stanza, "no-store")
         && (has_hint(stanza, "store") || !(is_chat_state(stanza) || is_message_event(stanza)))
 }
 

@@ -8,6 +8,7 @@
 //!              handover; client_state
 //!              stanzas: each stanza goes to what answers its kind; consistency: with the newest state
 //! delivery     messages ─▶ submission ─▶ the log ─▶ dispatcher ─▶ delivery, carbons ─▶ outbox ─▶ backlog
+//!              retraction: tombstones for retracted messages
 //!              routing: what goes from client to client without the log
 //! presence     presence, directed; rosters, blocking: what follows when a list changes
 //! requests     iq, with a file for each subject; forms, pages, caps
@@ -62,6 +63,7 @@ mod progress;
 mod proxy_protocol;
 mod pubsub;
 mod resumption;
+mod retraction;
 mod rooms;
 mod rosters;
 mod routing;

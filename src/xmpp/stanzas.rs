@@ -3,6 +3,7 @@
 use super::channel::{Channel, Stop};
 use super::messages::{Fate, is_logged, remove_forged};
 use super::progress::Progress;
+use super::retraction::is_retraction;
 use super::session::{Session, not_stored};
 use super::stream::{Element, StreamCondition, StreamError};
 use super::{iq, ns, presence, pubsub, rooms};
@@ -42,7 +43,8 @@ impl Session {
     /// What only asks the server for something may be answered before.
     fn can_overtake(&self, stanza: &Element) -> bool {
         match stanza.name() {
-            "message" => !is_logged(stanza),
+            // A retraction searches the archive, which must have the message by then.
+            "message" => !is_logged(stanza) || is_retraction(stanza),
             "iq" => {
                 let to = stanza.attr("to");
                 let is_for_server = to.is_none_or(|to| to == self.service().domain().as_str());
@@ -56,7 +58,7 @@ impl Session {
     /// a valid one.
     pub async fn answer(
         &self,
-        stanza: Element,
+        mut stanza: Element,
         to: Option<Jid>,
         number: u64,
     ) -> Result<Fate, StreamError> {
@@ -71,7 +73,10 @@ impl Session {
         Ok(match stanza.name() {
             "message" => match pubsub::take(self, &stanza).await {
                 Some(fate) => fate,
-                None => self.message(stanza, to, number),
+                None => match self.retract_in_chat(&mut stanza, to.as_ref()).await {
+                    Ok(()) => self.message(stanza, to, number),
+                    Err(error) => Fate::Done(error.answer(&stanza)),
+                },
             },
             "iq" => Fate::Done(iq::answer(self, &stanza, to).await),
             "presence" => Fate::Done(presence::answer(self, &stanza).await),

@@ -198,9 +198,10 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         let target = self.target()?;
         let (mut client, ledgers) = (target.client(), Arc::clone(&target.channels.ledgers));
+        let retracted = target.channels.retracted.borrow().clone();
         let sending = timeout(
             option.hard_ttl(),
-            snapshot::send(&mut client, ledgers, vote, snapshot),
+            snapshot::send(&mut client, ledgers, retracted, vote, snapshot),
         );
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),

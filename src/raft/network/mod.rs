@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use openraft::impls::BasicNode;
 use openraft::network::RaftNetworkFactory;
+use tokio::sync::watch;
 use tonic::transport::Channel;
 use uuid::Uuid;
 
@@ -20,6 +21,7 @@ use super::address::Address;
 use super::peer_addresses::PeerAddresses;
 use super::storage::LedgerReader;
 use super::types::{NodeId, TypeConfig};
+use crate::state::messages::Erased;
 use crate::wire::raft::raft_client::RaftClient;
 use crate::wire::{Dialer, Name, NodeName};
 
@@ -46,6 +48,7 @@ struct Channels {
     dialer: Dialer,
     cluster: Uuid,
     ledgers: Arc<dyn LedgerReader>,
+    retracted: watch::Receiver<Erased>,
     peer_addresses: PeerAddresses,
     /// The open channels, each with its address.
     open: Mutex<HashMap<(NodeId, Purpose), (String, Channel)>>,
@@ -56,11 +59,12 @@ impl Network {
         Self::default()
     }
 
-    /// `ledgers` are sent together with snapshots.
+    /// `ledgers` are sent together with snapshots: their new records, and the `retracted` ones again.
     pub fn new(
         cluster: Uuid,
         dialer: Dialer,
         ledgers: Arc<dyn LedgerReader>,
+        retracted: watch::Receiver<Erased>,
         peer_addresses: PeerAddresses,
     ) -> Self {
         Self {
@@ -68,6 +72,7 @@ impl Network {
                 dialer,
                 cluster,
                 ledgers,
+                retracted,
                 peer_addresses,
                 open: Mutex::default(),
             })),

@@ -1,4 +1,5 @@
-//! Sends a snapshot to another node: the file, then the ledger records that the other node lacks.
+//! Sends a snapshot to another node: the file, then the ledger records that the other node lacks,
+//! including the tombstones of messages that it may still have.
 //!
 //! The receiver refuses a snapshot that does not arrive whole. A pause follows each part, because
 //! this node also serves clients.
@@ -6,6 +7,7 @@
 use std::io::{self, Read};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use openraft::raft::SnapshotResponse;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -18,6 +20,7 @@ use crate::raft::snapshot::SnapshotFile;
 use crate::raft::storage::{LedgerReader, Order, Space};
 use crate::raft::throttle::Throttle;
 use crate::raft::types::{SnapshotMeta, TypeConfig, Vote};
+use crate::state::messages::Erased;
 use crate::wire::raft::raft_client::RaftClient;
 use crate::wire::raft::snapshot_part::Part;
 use crate::wire::raft::{
@@ -57,6 +60,7 @@ type OpenraftSnapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFile>;
 pub async fn send(
     client: &mut RaftClient<Channel>,
     ledgers: Arc<dyn LedgerReader>,
+    retracted: Erased,
     vote: Vote,
     snapshot: OpenraftSnapshot,
 ) -> Result<SnapshotResponse<TypeConfig>, Status> {
@@ -70,6 +74,7 @@ pub async fn send(
         sender.send(head(vote, &snapshot.meta, snapshot.snapshot.size())?)?;
         send_file(&snapshot.snapshot, &mut sender)?;
         send_ledger(&*ledgers, Space::Audit, ends.audit, &mut sender)?;
+        send_tombstones(&*ledgers, &retracted, ends.archive, &mut sender)?;
         send_ledger(&*ledgers, Space::Archive, ends.archive, &mut sender)?;
         send_ledger(&*ledgers, Space::Payloads, ends.payloads, &mut sender)?;
         send_ledger(&*ledgers, Space::Changes, ends.changes, &mut sender)?;
@@ -124,21 +129,42 @@ fn send_ledger(
             return Ok(());
         };
         from = last + 1;
-        let (mut records, mut size) = (Vec::new(), 0);
-        for (key, value) in found {
-            size += value.len();
-            records.push(LedgerRecord { key, value });
-            if size > RECORDS_PART {
-                sender.send(Part::Records(LedgerRecords {
-                    space: space as u32,
-                    records: std::mem::take(&mut records),
-                }))?;
-                size = 0;
-            }
-        }
-        sender.send(Part::Records(LedgerRecords {
-            space: space as u32,
-            records,
-        }))?;
+        send_records(space, found.into_iter().map(Ok), sender)?;
     }
+}
+
+/// Sends the records of retracted messages before the key `end`.
+fn send_tombstones(
+    ledgers: &dyn LedgerReader,
+    retracted: &Erased,
+    end: u64,
+    sender: &mut PartSender,
+) -> io::Result<()> {
+    let read = |key| -> io::Result<Option<(u64, Bytes)>> {
+        Ok(ledgers.get(Space::Archive, key)?.map(|value| (key, value)))
+    };
+    let keys = retracted.from(0).take_while(|key| *key < end);
+    let found = keys.filter_map(|key| read(key).transpose());
+    send_records(Space::Archive, found, sender)
+}
+
+fn send_records(
+    space: Space,
+    found: impl Iterator<Item = io::Result<(u64, Bytes)>>,
+    sender: &mut PartSender,
+) -> io::Result<()> {
+    let mut found = found.peekable();
+    let (mut records, mut size) = (Vec::new(), 0);
+    while let Some((key, value)) = found.next().transpose()? {
+        size += value.len();
+        records.push(LedgerRecord { key, value });
+        if size > RECORDS_PART || found.peek().is_none() {
+            sender.send(Part::Records(LedgerRecords {
+                space: space as u32,
+                records: std::mem::take(&mut records),
+            }))?;
+            size = 0;
+        }
+    }
+    Ok(())
 }

@@ -158,6 +158,28 @@ fn a_purge_never_hides_the_remaining_entries() {
     }
 }
 
+/// The larger values split the blocks that hold their neighbours.
+#[test]
+fn overwriting_a_value_never_hides_its_neighbours() {
+    const KEYS: u64 = 256;
+    let dir = tempfile::tempdir().unwrap();
+    let mut engine = SledEngine::open(dir.path(), CACHE).unwrap();
+    let reader = engine.reader();
+    let all = (0..KEYS).map(|key| put(Space::Archive, key, vec![1; 100]));
+    write(&mut engine, all.collect());
+    std::thread::scope(|scope| {
+        let overwrite = scope.spawn(|| {
+            for key in 0..KEYS {
+                write(&mut engine, vec![put(Space::Archive, key, vec![2; 1500])]);
+            }
+        });
+        while !overwrite.is_finished() {
+            let found = reader.range(Space::Archive, 0..KEYS, Order::Ascending, usize::MAX);
+            assert!(found.unwrap().into_iter().map(|(key, _)| key).eq(0..KEYS));
+        }
+    });
+}
+
 #[test]
 fn a_reader_never_sees_a_part_of_a_value() {
     let dir = tempfile::tempdir().unwrap();

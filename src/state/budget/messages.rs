@@ -4,12 +4,14 @@ use super::estimate::{ENVELOPE, encoded_len};
 use super::{Budget, Cost, OverBudget};
 use crate::base::jid::{BareJid, Jid};
 use crate::state::State;
-use crate::state::messages::{Command, NewMessage, RoomText};
+use crate::state::messages::{Command, NewMessage, Retraction, RoomText};
 
 /// Routing and archiving a message, in microseconds.
 const ROUTING: usize = 12;
 /// Noting that one session has to confirm it.
 const PER_SESSION: usize = 3;
+/// Overwriting a record of the archive, which rewrites its block.
+const OVERWRITING: usize = 50;
 /// How many bytes the archive writes in a microsecond.
 const ARCHIVE_RATE: usize = 60;
 /// What a proposal has besides its messages: the sender, the domain and a few numbers.
@@ -20,6 +22,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         Command::Send { from, messages, .. } => {
             messages.iter().map(|new| send(from, new, state)).sum()
         }
+        Command::Retract(retraction) => retract(retraction, size, state),
         Command::Restore(_) => Cost::bulk(size),
         Command::Purge { .. } | Command::Erase(_) => Cost::default(),
     }
@@ -70,6 +73,20 @@ fn send(from: &Jid, new: &NewMessage, state: &State) -> Cost {
         }
     };
     Cost::work(ROUTING + bytes / ARCHIVE_RATE) + Cost::stored(envelope) + delivery
+}
+
+fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
+    let broadcast = retraction.room.as_ref().map(|one| {
+        let room = state.rooms.get(&one.address.service, &one.address.room);
+        let occupants = room.map_or(0, |room| room.occupant_count());
+        let notice = one.notice.as_ref().map_or(0, |notice| notice.stanza.len());
+        // The notice, and the removal of the subject.
+        Cost::stored(ENVELOPE)
+            + Cost::sent(ENVELOPE + notice, occupants)
+            + Cost::sent(ENVELOPE, occupants)
+    });
+    let work = ROUTING + OVERWRITING * retraction.tombstones.len() + size / ARCHIVE_RATE;
+    Cost::work(work) + broadcast.unwrap_or_default()
 }
 
 /// A message that the server writes, such as an invitation, to a user with so many sessions.

@@ -86,7 +86,38 @@ pub fn command() -> BoxedStrategy<Command> {
             history: 10,
         })
     });
-    prop_oneof![4 => send, 1 => purge, 1 => erase, 2 => restore].boxed()
+    let retract = retraction().prop_map(|one| Command::Retract(Box::new(one)));
+    prop_oneof![4 => send, 1 => retract, 1 => purge, 1 => erase, 2 => restore].boxed()
+}
+
+fn retraction() -> impl Strategy<Value = Retraction> {
+    let tombstone = (1..20_u64, message(), any::<bool>());
+    let tombstone = tombstone.prop_map(|(number, message, was_subject)| Tombstone {
+        message: number,
+        archived: Archived {
+            at: Timestamp(1_700_000_000_000),
+            message,
+            publisher: None,
+        },
+        marks: Vec::new(),
+        was_subject,
+    });
+    let room = (address(), option::of(stanza())).prop_map(|(address, notice)| RoomRetraction {
+        address,
+        placeholder: "removed".into(),
+        notice: notice.map(|stanza| ModerationNotice {
+            stanza,
+            text: "moderated".into(),
+            history: 10,
+        }),
+    });
+    let parts = (jid(), 1..20_u64, vec(tombstone, 0..4), option::of(room));
+    parts.prop_map(|(by, serial, tombstones, room)| Retraction {
+        by,
+        serial,
+        tombstones,
+        room,
+    })
 }
 
 fn restored() -> impl Strategy<Value = Restored> {

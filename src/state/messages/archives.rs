@@ -105,6 +105,12 @@ fn join(number: u64, rest: [u8; 8]) -> Mark {
     Mark(mark)
 }
 
+/// The one of these marks that [`Archives::written`] gives for the author.
+pub fn author_mark(marks: &[Mark]) -> Option<Mark> {
+    let is_of_author = |Mark(mark): &Mark| mark.ends_with(&WRITTEN);
+    marks.iter().copied().find(is_of_author)
+}
+
 /// The numbers of the archives that list a message with these marks.
 pub fn archives_with(marks: &[Mark]) -> impl Iterator<Item = u64> {
     marks.iter().filter_map(|Mark(mark)| {

@@ -11,7 +11,7 @@ use imbl::OrdMap;
 const PAGE: u64 = 4096;
 const WORD: u64 = 64;
 
-/// The numbers of the erased messages.
+/// The numbers of the erased messages, or of the retracted ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Erased {
     pages: OrdMap<u64, Page>,

@@ -14,6 +14,7 @@ mod groupchat;
 mod message;
 mod metering;
 mod restore;
+mod retraction;
 #[cfg(test)]
 mod tests;
 mod times;
@@ -35,12 +36,15 @@ use crate::base::clock::Timestamp;
 use crate::base::formats::{self, Since};
 use crate::base::jid::{Jid, Localpart};
 
-pub use archives::{Archives, archives_with};
+pub use archives::{Archives, archives_with, author_mark};
 pub use erased::Erased;
 pub use erasure::{ERASED_MAX, Erasure, Place};
 pub use groupchat::room_mark;
 pub use message::{Archived, Handling, Message, NewMessage, RoomText, Sent};
 pub use restore::{Restoration, Restored};
+pub use retraction::{
+    ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
+};
 pub use times::{JUMP, Times};
 
 /// How many messages can wait for one user.
@@ -68,6 +72,9 @@ pub enum Command {
     /// Takes in messages of another server, oldest first.
     #[serde(serialize_with = "Since::<2>::variant")]
     Restore(Restoration),
+    /// Replaces messages with tombstones.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Retract(Box<Retraction>),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -79,6 +86,8 @@ pub struct Messages {
     last: u64,
     /// What is gone of the archive besides.
     pub erased: Erased,
+    /// The messages whose record in the archive was overwritten with a tombstone.
+    pub retracted: Erased,
     pub times: Times,
     /// The newest message that clients may know by its number. Format 1 showed them all.
     shown: Option<u64>,
@@ -122,6 +131,9 @@ enum Record {
     Erased((u64, erased::Page)),
     #[serde(serialize_with = "Since::<3>::variant")]
     Sent((Localpart, DailyUsage)),
+    /// A page of [`Messages::retracted`].
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Retracted((u64, erased::Page)),
 }
 
 impl Messages {
@@ -159,6 +171,7 @@ impl Messages {
         self.purged = purged;
         self.times.forget(purged + 1);
         self.erased.forget_before(purged + 1);
+        self.retracted.forget_before(purged + 1);
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
         let old = self.waiting.iter().filter(|(_, messages)| is_old(messages));
         let old: Vec<Localpart> = old.map(|(user, _)| user.clone()).collect();
@@ -308,6 +321,7 @@ impl Collection for Messages {
     fn questions(command: &Command) -> Vec<Question> {
         let (from, messages) = match command {
             Command::Send { from, messages, .. } => (from, messages),
+            Command::Retract(retraction) => return retraction.questions(),
             Command::Purge { .. } | Command::Erase(_) => return Vec::new(),
             Command::Restore(restoration) => return restore::questions(restoration),
         };
@@ -351,6 +365,7 @@ impl Collection for Messages {
                 self.purge(before);
                 Ok(Output::default())
             }
+            Command::Retract(retraction) => self.retract(cx, *retraction, facts),
             Command::Erase(erasures) => self.erase(erasures),
             Command::Restore(restoration) => self.restore(cx, restoration, facts),
         }
@@ -408,6 +423,9 @@ impl Collection for Messages {
         let sent = self.sent.iter();
         let sent = sent.map(|(username, usage)| Record::Sent((username.clone(), *usage)));
         let records = records.chain(erased).chain(sent);
+        let retracted = self.retracted.pages();
+        let retracted = retracted.map(|(number, page)| Record::Retracted((number, page.clone())));
+        let records = records.chain(retracted);
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -440,6 +458,7 @@ impl Collection for Messages {
             }
             Record::Sent((username, usage)) => drop(self.sent.insert(username, usage)),
             Record::Archive(username, number) => self.archives.restore(username, number),
+            Record::Retracted((number, page)) => self.retracted.restore(number, page),
             Record::Erased((number, page)) => self.erased.restore(number, page),
         }
         Ok(())

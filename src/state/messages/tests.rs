@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 mod archive;
+mod retraction;
 mod waiting;
 
 use uuid::Uuid;

@@ -146,6 +146,9 @@ pub fn payer(command: &Command) -> Option<(&BareJid, &'static [Quota])> {
         Command::Rooms(command) => command.payer(),
         Command::PubSub(command) => command.payer(),
         Command::Rosters(command) => Some((command.payer()?, &[Quota::RosterBytes])),
+        Command::Messages(super::messages::Command::Retract(retraction)) => {
+            Some((&retraction.by.bare, &[Quota::MessageBytes]))
+        }
         Command::Messages(super::messages::Command::Send { from, .. }) => {
             Some((&from.bare, &[Quota::MessageBytes]))
         }

@@ -233,6 +233,18 @@ impl Collection for Rooms {
             Effect::RoomPictureChanged(address) => {
                 self.events(&address, [RoomEvent::PictureChanged])
             }
+            Effect::RoomMessagesRetracted {
+                address,
+                messages,
+                subjects,
+                placeholder,
+            } => self.redact(&address, &messages, &subjects, &placeholder),
+            Effect::RoomMessageModerated {
+                address,
+                notice,
+                stanza,
+                keep,
+            } => self.moderated(&address, &notice, stanza, keep),
             Effect::RoomMessageErased { message, place } => self.forget(message, &place),
             Effect::RoomMessageRestored {
                 address,

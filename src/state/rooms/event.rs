@@ -86,6 +86,11 @@ pub enum RoomEvent {
     },
     /// Users who are not inside have another affiliation.
     AffiliationChanged(BareJid, Option<Affiliation>),
+    /// A moderator has removed a message. This is the room's notice, with its number in the archive.
+    Moderated {
+        message: u64,
+        stanza: Arc<str>,
+    },
     /// A message or a new subject.
     Message {
         message: Arc<GroupchatMessage>,

@@ -18,6 +18,7 @@ mod metering;
 mod moderation;
 mod occupants;
 mod registration;
+mod retraction;
 mod room;
 mod settings;
 #[cfg(test)]

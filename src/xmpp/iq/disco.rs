@@ -45,6 +45,7 @@ const SERVICE_NAME: &str = "Publish-Subscribe";
 fn account_info(state: &State) -> Element {
     let mut identities = vec![identity("account", "registered")];
     let mut features = ACCOUNT.to_vec();
+    features.extend(crate::xmpp::retraction::features(state));
     if has_accounts(state) {
         identities.push(identity("pubsub", "pep"));
         let all = [WITH_NODES, pubsub::FEATURES, pubsub::OF_ACCOUNTS];

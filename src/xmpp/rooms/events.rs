@@ -105,6 +105,7 @@ impl Server {
                 stanza,
                 is_transient,
             } => self.say(at, message, stanza, *is_transient),
+            RoomEvent::Moderated { message, stanza } => self.tell_moderation(at, *message, stanza),
             RoomEvent::SubjectChanged(text) => {
                 let subject = Element::new("subject", ns::CLIENT);
                 let subject = subject.with_text(text.as_deref().unwrap_or_default());
@@ -201,6 +202,15 @@ impl Server {
         let in_archive = self.service.archive_ids(at.state).of(message.id);
         let in_archive = (!is_transient).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
+        let outgoing = Outgoing::to_client(Arc::new(text));
+        for one in at.room.iter().filter(|one| self.has(one)) {
+            self.push(one, outgoing.clone());
+        }
+    }
+
+    fn tell_moderation(&self, at: &InRoom, notice: u64, stanza: &str) {
+        let id = self.service.archive_ids(at.state).of(notice);
+        let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
         let outgoing = Outgoing::to_client(Arc::new(text));
         for one in at.room.iter().filter(|one| self.has(one)) {
             self.push(one, outgoing.clone());

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
-use super::{address, approvals, invitations};
+use super::{address, approvals, invitations, retraction};
 use crate::actions::ServiceError;
+use crate::actions::retraction::RETRACTION_TEXT;
 use crate::base::jid::Jid;
 use crate::state::messages::{Handling, NewMessage, RoomText};
 use crate::state::rooms::Occupant;
-use crate::xmpp::messages::{Fate, handling, has_hint};
+use crate::xmpp::messages::{Fate, handling, has_hint, is_worth_storing};
 use crate::xmpp::ns;
 use crate::xmpp::outbox::Outgoing;
+use crate::xmpp::retraction::is_retraction;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 
@@ -33,16 +35,19 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
     }
     // Only the room says who somebody is.
     stanza.retain_children(|child| !child.is("x", ns::MUC_USER));
+    if let Err(error) = retraction::on_message(session, &to, &mut stanza).await {
+        return Fate::Done(error.answer(&stanza));
+    }
     let child = |name| stanza.child(name, ns::CLIENT).map(|one| one.text().into());
     let text = match (child("body"), child("subject")) {
         (None, Some(subject)) if is_groupchat => Some(RoomText::Subject(subject)),
         (Some(body), _) if is_groupchat => Some(RoomText::Body(body)),
         (Some(_), _) => Some(RoomText::Private),
-        // Reactions and the like have no text, but belong to what was said.
-        (None, None) if is_groupchat && has_hint(&stanza, "store") => {
-            Some(RoomText::Body(Box::default()))
-        }
-        (None, _) => None,
+        (None, _) if !is_worth_storing(&stanza) => None,
+        (None, _) if !is_groupchat => Some(RoomText::Private),
+        // The history keeps only messages with a text, and occupants who rejoin need this one.
+        (None, _) if is_retraction(&stanza) => Some(RoomText::Body(RETRACTION_TEXT.into())),
+        (None, _) => Some(RoomText::Body(Box::default())),
     };
     if !is_groupchat && let Err(error) = private(session, &to) {
         return Fate::Done(error.answer(&stanza));
@@ -97,7 +102,7 @@ fn private(session: &Session, to: &Jid) -> Exchange {
     Ok((from, others))
 }
 
-/// Sends a message without text to those who are inside now. It may be lost.
+/// Sends a message that is not stored to those who are inside now. It may be lost.
 fn pass_on(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let state = session.service().local();
     let (from, recipients) = match &to.resource {

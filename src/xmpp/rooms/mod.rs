@@ -15,6 +15,7 @@ mod occupant;
 mod presence;
 mod registration;
 mod requests;
+mod retraction;
 mod search;
 mod vcard;
 

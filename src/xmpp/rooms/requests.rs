@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use super::occupant::{occupant_id, shows_jids};
-use super::{address, configuration, directory, moderation, registration, search, vcard};
+use super::{
+    address, configuration, directory, moderation, registration, retraction, search, vcard,
+};
 use crate::actions::archive::Owner;
 use crate::actions::pubsub::has_vcards;
 use crate::actions::rooms::affiliation;
@@ -77,6 +79,10 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
         ("query", ns::MUC_ADMIN, false) => moderation::list(session, to, payload).map(Some),
         ("query", ns::MUC_ADMIN, true) => {
             moderation::change(session, to, payload).await?;
+            Ok(None)
+        }
+        ("moderate", ns::MODERATE, true) | ("apply-to", ns::FASTEN, true) => {
+            retraction::moderate(session, to, payload).await?;
             Ok(None)
         }
         ("query", ns::MUC_OWNER, false) => configuration::get(session, to).map(Some),
@@ -238,6 +244,7 @@ fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
         .unwrap_or(&address.room);
     let identity = identity("conference", "text").with_attr("name", name);
     let mut features = features(room);
+    features.extend(retraction::features(state));
     features.extend(has_vcards(state).then_some(ns::VCARD));
     let facts = facts(room).with_children(vcard::pictures(state, &address));
     Ok(info([identity], &features).with_child(facts))

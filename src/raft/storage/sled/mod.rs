@@ -31,7 +31,7 @@ mod write_set;
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use arc_swap::ArcSwapOption;
 
@@ -53,6 +53,8 @@ pub struct SledEngine {
     /// That of the newest batch.
     commit: CommitRecord,
     defragmenter: Defragmenter,
+    /// Shared by readers, and exclusive while a batch moves values from one record to another.
+    layout: Arc<RwLock<()>>,
 }
 
 impl SledEngine {
@@ -102,6 +104,7 @@ impl SledEngine {
             watermark,
             commit,
             defragmenter: Defragmenter::new(dir, cache_bytes),
+            layout: Arc::default(),
         })
     }
 
@@ -176,7 +179,10 @@ impl LogEngine for SledEngine {
                 Op::DeleteRange { space, keys } => writes.delete(space, keys)?,
             }
         }
+        let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
         let changes = writes.into_changes()?;
+        let layout = layout.as_deref().map(RwLock::write);
+        let _exclusive = layout.map(|guard| guard.unwrap_or_else(PoisonError::into_inner));
         self.commit.batch += 1;
         self.store(changes)
     }
@@ -191,7 +197,7 @@ impl LogEngine for SledEngine {
     }
 
     fn reader(&self) -> Arc<dyn LedgerReader> {
-        Arc::new(SledReader::new(self.db.shared()))
+        Arc::new(SledReader::new(self.db.shared(), Arc::clone(&self.layout)))
     }
 
     /// Returns when the files are free.

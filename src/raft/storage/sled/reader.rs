@@ -2,7 +2,7 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::{Bytes, BytesMut};
 use sled::{Db, IVec};
@@ -18,11 +18,13 @@ const MAX_VALUE: u64 = 1 << 30;
 /// See the module.
 pub(super) struct SledReader {
     db: SharedDb,
+    /// Keeps the writer from moving values between records during a read.
+    layout: Arc<RwLock<()>>,
 }
 
 impl SledReader {
-    pub(super) fn new(db: SharedDb) -> Self {
-        Self { db }
+    pub(super) fn new(db: SharedDb, layout: Arc<RwLock<()>>) -> Self {
+        Self { db, layout }
     }
 
     fn db(&self) -> io::Result<Arc<Db>> {
@@ -32,6 +34,7 @@ impl SledReader {
 
 impl LedgerReader for SledReader {
     fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
         let db = self.db()?;
         if space == Space::Meta {
             return Ok(CommitRecord::read(&db)?.meta.remove(&key));
@@ -51,6 +54,7 @@ impl LedgerReader for SledReader {
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<(u64, Bytes)>> {
+        let _shared = self.layout.read().unwrap_or_else(PoisonError::into_inner);
         let db = self.db()?;
         if keys.is_empty() {
             return Ok(Vec::new());

@@ -18,14 +18,14 @@ use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
 /// The changes of a batch so far.
 ///
 /// A block that loses some of its values keeps its key, so a concurrent reader finds the others at
-/// any moment. Only if a value inside a block is *replaced* are all its values written anew, and a
-/// reader may miss them for that moment. No reader depends on it: a log is truncated before it is
-/// written again, and ledgers are read through [`Ledgers`](crate::raft::ledgers::Ledgers).
+/// any moment. Only if a value inside a block is *replaced* are all its values written anew, possibly
+/// under other keys. Readers must wait for such a batch: see [`WriteSet::moves_values`].
 pub(super) struct WriteSet<'a> {
     db: &'a ::sled::Db,
     ends: &'a mut Ends,
     /// Whether every change so far adds a key behind the end of its space.
     only_appends: bool,
+    moves_values: bool,
     /// Values that need a new record.
     new_values: BTreeMap<(Space, u64), Bytes>,
     /// Records that are changed, or deleted (`None`), by their keys.
@@ -55,6 +55,7 @@ impl<'a> WriteSet<'a> {
             db,
             ends,
             only_appends: true,
+            moves_values: false,
             new_values: BTreeMap::new(),
             old_records: BTreeMap::new(),
         }
@@ -123,6 +124,7 @@ impl<'a> WriteSet<'a> {
     /// Deletes the block that holds `key`, if any, and keeps its values as new ones.
     fn dissolve_block_around(&mut self, space: Space, key: u64) -> io::Result<()> {
         if let Some((first, Record::Block(values))) = self.record_with(space, key)? {
+            self.moves_values = true;
             self.old_records
                 .insert(record::record_key(space, first), None);
             self.new_values.extend(
@@ -175,6 +177,11 @@ impl<'a> WriteSet<'a> {
         };
         self.old_records.insert(key, record);
         Ok(())
+    }
+
+    /// Whether a concurrent reader could miss values that the batch does not change.
+    pub(super) fn moves_values(&self) -> bool {
+        self.moves_values
     }
 
     /// Puts the new values into records.

@@ -1,0 +1,183 @@
+//! Replaces archived messages with tombstones (XEP-0424, XEP-0425).
+//!
+//! The state does not hold archived messages, so the proposer reads them, checks who wrote them, and
+//! supplies the tombstones. Each one overwrites its message in the archive, which is the only copy
+//! besides the history of a room.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Archived, Handling, Message, Messages, room_mark};
+use crate::base::jid::Jid;
+use crate::state::quotas::{Quota, message_cost};
+use crate::state::rooms::{Address, GroupchatMessage};
+use crate::state::{
+    Context, Effect, Facts, Ledger, LedgerPut, Mark, Output, Question, Refusal, encoding,
+};
+
+/// How many tombstones one command can write.
+pub const TOMBSTONES_MAX: usize = 64;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retraction {
+    /// The session of the author or moderator.
+    pub by: Jid,
+    pub serial: u64,
+    pub tombstones: Vec<Tombstone>,
+    /// Present if the messages were sent to all occupants of a room.
+    pub room: Option<RoomRetraction>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tombstone {
+    /// The number of the message in the archive.
+    pub message: u64,
+    /// The archived message with another stanza.
+    pub archived: Archived,
+    /// The marks of the message, which stay the same.
+    pub marks: Vec<Mark>,
+    /// Whether the message set the subject of its room.
+    pub was_subject: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomRetraction {
+    pub address: Address,
+    /// What the API and the console show in place of the text.
+    pub placeholder: Box<str>,
+    /// Only a moderator can have one sent.
+    pub notice: Option<ModerationNotice>,
+}
+
+/// The message in which a room announces a moderation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModerationNotice {
+    /// See [`Message::stanza`].
+    pub stanza: Arc<str>,
+    /// What the API and the console show for it.
+    pub text: Box<str>,
+    /// How many messages the history of the room keeps.
+    pub history: u32,
+}
+
+impl Retraction {
+    pub(super) fn questions(&self) -> Vec<Question> {
+        let room = self.room.iter();
+        let room = room.map(|room| Question::Room(room.address.clone()));
+        room.chain([Question::Session(self.by.clone())]).collect()
+    }
+}
+
+/// Whether two archive records are the same message, of which either may be the tombstone.
+pub fn is_same_message(one: &[u8], other: &[u8]) -> bool {
+    let envelope = |record: &[u8]| {
+        let mut archived: Archived = encoding::decode(record).ok()?;
+        archived.message.stanza = Arc::default();
+        Some(archived)
+    };
+    envelope(one).is_some_and(|one| Some(one) == envelope(other))
+}
+
+impl Messages {
+    /// A message keeps its first tombstone, and an erased or purged message gets none.
+    pub(super) fn retract(
+        &mut self,
+        cx: &Context,
+        retraction: Retraction,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        let Retraction {
+            by,
+            serial,
+            mut tombstones,
+            room,
+        } = retraction;
+        if facts.session(&by).is_none_or(|one| one.serial != serial) {
+            return Err(Refusal::SessionNotFound(by.to_string()));
+        }
+        if tombstones.len() > TOMBSTONES_MAX {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        tombstones.retain(|one| {
+            one.message <= self.last
+                && !self.retracted.contains(one.message)
+                && !self.erased.contains(one.message)
+        });
+        let mut output = Output::default();
+        if let Some(room) = room {
+            let subjects = tombstones.iter().filter(|one| one.was_subject);
+            output.effects.push(Effect::RoomMessagesRetracted {
+                address: room.address.clone(),
+                messages: tombstones.iter().map(|one| one.message).collect(),
+                subjects: subjects.map(|one| one.archived.at).collect(),
+                placeholder: room.placeholder,
+            });
+            if let Some(notice) = room.notice {
+                output.append(self.announce_moderation(cx, facts, room.address, serial, notice)?);
+            }
+        }
+        for tombstone in tombstones {
+            if tombstone.message > self.purged && self.retracted.insert(tombstone.message) {
+                output.ledger.push(LedgerPut {
+                    ledger: Ledger::Archive,
+                    key: tombstone.message,
+                    value: encoding::record(&tombstone.archived),
+                    marks: tombstone.marks,
+                });
+            }
+        }
+        Ok(output)
+    }
+
+    /// Archives the notice as a message of the room itself. It counts as the moderator's for quotas,
+    /// personal data and erasure.
+    fn announce_moderation(
+        &mut self,
+        cx: &Context,
+        facts: &Facts,
+        address: Address,
+        serial: u64,
+        notice: ModerationNotice,
+    ) -> Result<Output, Refusal> {
+        let jid = address.jid();
+        let room = facts.room(&address);
+        let room = room.ok_or_else(|| Refusal::RoomNotFound(jid.to_string()))?;
+        let moderator = room.moderator(serial)?;
+        let message = Message {
+            from: jid.clone().into(),
+            to: jid.clone().into(),
+            stanza: Arc::clone(&notice.stanza),
+            handling: Handling::default(),
+        };
+        let mut marks = Vec::new();
+        if room.settings.log_enabled {
+            marks.push(room_mark(&jid, room.since, None));
+        }
+        if let Some(user) = moderator.session.bare.local_user(&cx.domain) {
+            let cost = message_cost(&message);
+            let before = self.daily_usage(&user).bytes_at(cx.at);
+            let after = before.saturating_add(cost);
+            facts.quotas.check(Quota::MessageBytes, before, after)?;
+            marks.push(self.archives.sign(&user, self.last + 1));
+            self.charge(cx, user, cost);
+        }
+        let (id, at, put) = self.archive(cx, message, None, marks);
+        let entry = GroupchatMessage {
+            id,
+            nick: moderator.nick.clone(),
+            from: moderator.session.clone(),
+            body: notice.text,
+            at,
+        };
+        Ok(Output {
+            ledger: vec![put],
+            ..Output::with_effect(Effect::RoomMessageModerated {
+                address,
+                notice: Arc::new(entry),
+                stanza: notice.stanza,
+                keep: notice.history,
+            })
+        })
+    }
+}

@@ -1,0 +1,128 @@
+//! Message retraction (XEP-0424), in its current form and in version 0.3, which uses fastening
+//! (XEP-0422). A tombstone has the markers of both versions.
+
+use super::ns;
+use super::session::Session;
+use super::stream::{Element, StanzaCondition, StanzaError};
+use crate::actions::retraction::{
+    Conversation, Request, RetractionError, has_tombstones, repeatable,
+};
+use crate::base::clock::Timestamp;
+use crate::base::jid::Jid;
+use crate::state::State;
+
+/// The features of an archive that replaces retracted messages with tombstones.
+pub fn features(state: &State) -> &'static [&'static str] {
+    match has_tombstones(state) {
+        true => &[
+            ns::RETRACT,
+            "urn:xmpp:message-retract:1#tombstone",
+            ns::RETRACT_0,
+            "urn:xmpp:message-retract:0#tombstone",
+        ],
+        false => &[],
+    }
+}
+
+/// The children of a message that name a retracted message in their `id`.
+fn references(stanza: &Element) -> impl Iterator<Item = &Element> {
+    stanza.children().filter(|child| {
+        child.is("retract", ns::RETRACT)
+            || child.is("apply-to", ns::FASTEN) && child.child("retract", ns::RETRACT_0).is_some()
+    })
+}
+
+pub fn is_retraction(stanza: &Element) -> bool {
+    references(stanza).next().is_some()
+}
+
+/// The ids that a retraction names: one, or one for each version of the protocol.
+fn retracted_ids(stanza: &Element) -> Result<Vec<String>, StanzaError> {
+    let ids = references(stanza).map(|one| one.attr("id").filter(|id| !id.is_empty()));
+    let ids: Option<Vec<String>> = ids.map(|id| id.map(str::to_owned)).collect();
+    let Some(mut ids) = ids.filter(|ids| ids.len() <= 2) else {
+        let error = StanzaError::new(StanzaCondition::BadRequest);
+        return Err(error.with_text("a retraction must name one message by its id"));
+    };
+    ids.dedup();
+    Ok(ids)
+}
+
+/// What replaces the content of the message that `retraction` names.
+fn markers(retraction: &Element) -> Vec<Element> {
+    let stamp = Timestamp::now().to_stamp();
+    let retracted = |namespace| Element::new("retracted", namespace).with_attr("stamp", &*stamp);
+    let fastened = retraction.child("apply-to", ns::FASTEN);
+    let named = fastened.or_else(|| references(retraction).next());
+    let origin_id = repeatable(named.and_then(|named| named.attr("id")));
+    let origin_id =
+        origin_id.map(|id| Element::new("origin-id", ns::STANZA_ID).with_attr("id", id));
+    vec![
+        retracted(ns::RETRACT).with_optional_attr("id", repeatable(retraction.attr("id"))),
+        retracted(ns::RETRACT_0).with_children(origin_id),
+    ]
+}
+
+impl Session {
+    /// If a message to a user of this server is a retraction, carries it out.
+    pub async fn retract_in_chat(
+        &self,
+        stanza: &mut Element,
+        to: Option<&Jid>,
+    ) -> Result<(), StanzaError> {
+        let contact = match to {
+            Some(to) => &to.bare,
+            None if stanza.attr("to").is_none() => &self.jid.bare,
+            None => return Ok(()),
+        };
+        let is_chat = !matches!(
+            stanza.attr("type"),
+            Some("groupchat" | "headline" | "error")
+        );
+        if !is_retraction(stanza) || !is_chat || contact.domain() != self.jid.domain() {
+            return Ok(());
+        }
+        let conversation = Conversation::Chat(contact.clone());
+        self.retract(stanza, conversation).await
+    }
+
+    /// Replaces the message that a retraction names with a tombstone. The caller then routes the
+    /// retraction. While the cluster writes an older format, that is all that happens.
+    pub async fn retract(
+        &self,
+        stanza: &mut Element,
+        conversation: Conversation,
+    ) -> Result<(), StanzaError> {
+        let service = self.service();
+        if !has_tombstones(&service.local()) {
+            return Ok(());
+        }
+        let ids = retracted_ids(stanza)?;
+        let request = Request {
+            by: self.jid.clone(),
+            serial: self.serial,
+            conversation,
+            markers: markers(stanza),
+        };
+        // Boxed, so that the future of every other message stays small.
+        Box::pin(service.retract_messages(request, ids)).await?;
+        // Clients that are offline learn of the retraction from the archive (§5).
+        stanza.retain_children(|child| {
+            !child.is("no-store", ns::HINTS) && !child.is("no-permanent-store", ns::HINTS)
+        });
+        Ok(())
+    }
+}
+
+impl From<RetractionError> for StanzaError {
+    fn from(error: RetractionError) -> Self {
+        let text = error.to_string();
+        let condition = match error {
+            RetractionError::NotFound => StanzaCondition::ItemNotFound,
+            RetractionError::NotAuthor => StanzaCondition::Forbidden,
+            RetractionError::TooOld => StanzaCondition::PolicyViolation,
+            RetractionError::Service(error) => return error.into(),
+        };
+        Self::new(condition).with_text(text)
+    }
+}
