@@ -116,6 +116,11 @@ impl Console {
         client: Client,
     ) -> HttpResponse {
         let Some(call) = request::Call::of(self, &request, &client).await else {
+            if request.path().strip_prefix(BASE) == Some("import")
+                && let Some(status) = self.moving.status_page(&request, &client)
+            {
+                return status;
+            }
             return match target {
                 Target::Live => live::logged_out(),
                 _ => login::needed(&self.service, &request, &client),

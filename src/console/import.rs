@@ -5,9 +5,11 @@ use std::os::fd::AsRawFd;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
+use std::time::{Duration, Instant};
 
-use actix_web::HttpRequest;
+use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
+use actix_web::{HttpRequest, HttpResponse};
 use maud::{Markup, html};
 use tokio::runtime::Handle;
 
@@ -15,20 +17,28 @@ use crate::actions::Caller;
 use crate::actions::import::{Done as Tallies, Import};
 use crate::import::{Dump, Options, Problem, Report, SecurityFile};
 
-use super::Console;
+use super::cookies::{Cookie, is_signed, sign};
+use super::door::Client;
 use super::fault::{Fault, Result};
-use super::moved;
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::upload::receive;
+use super::{Console, headers, layout, moved};
 
-const BEGUN: &str = "The import has begun.";
+const BEGUN: &str = "The import was started.";
+const READING: &str = "reading the dump";
+/// What the token of the login that started the import is signed for.
+const STARTER: &str = "import";
+/// How long that login can still see the outcome, although it has ended.
+const OUTCOME_GRACE: Duration = Duration::from_secs(600);
 
 /// How far this node is with an import.
 pub struct Moving {
     /// Where the import asks the cluster.
     runtime: Handle,
     step: Mutex<Step>,
+    /// A signature by the login that started the last import.
+    starter: Mutex<String>,
 }
 
 #[derive(Clone)]
@@ -36,10 +46,10 @@ enum Step {
     Nothing,
     /// A dump was read.
     Read(Arc<Upload>, Arc<Report>),
-    /// The text says how far it is.
-    Runs(String),
-    /// What became of it, or why it has stopped.
-    Over(Arc<std::result::Result<Tallies, String>>),
+    /// What it is doing, and what it has imported so far.
+    Runs(String, Arc<Tallies>),
+    /// What became of it, or why it has stopped, and when.
+    Over(Arc<std::result::Result<Tallies, String>>, Instant),
 }
 
 /// A dump that a browser has sent. It is gone with its file.
@@ -55,6 +65,7 @@ impl Moving {
         Self {
             runtime: Handle::current(),
             step: Mutex::new(Step::Nothing),
+            starter: Mutex::default(),
         }
     }
 
@@ -67,6 +78,53 @@ impl Moving {
 
     fn set(&self, step: Step) {
         *self.step.lock().unwrap_or_else(PoisonError::into_inner) = step;
+    }
+
+    fn set_starter(&self, signature: String) {
+        *self.starter.lock().unwrap_or_else(PoisonError::into_inner) = signature;
+    }
+
+    fn is_starter(&self, token: &str) -> bool {
+        let signature = self.starter.lock().unwrap_or_else(PoisonError::into_inner);
+        is_signed(token, STARTER, "", &signature)
+    }
+
+    /// After a logout the token shows nothing any more.
+    pub fn forget_login(&self, token: &str) {
+        if self.is_starter(token) {
+            self.set_starter(String::new());
+        }
+    }
+
+    /// The import page for a login that has ended, if that login started the import. An import ends
+    /// it by replacing the administrator's password. The page has only the progress or the outcome.
+    pub fn status_page(&self, request: &HttpRequest, client: &Client) -> Option<HttpResponse> {
+        let token = Cookie::Login.of(request, client.is_secure)?;
+        if *request.method() != Method::GET || !self.is_starter(&token) {
+            return None;
+        }
+        let step = self.step();
+        let mut response = headers::response(StatusCode::OK);
+        match &step {
+            Step::Runs(..) => {
+                response.insert_header(("refresh", "2"));
+            }
+            Step::Over(_, at) if at.elapsed() < OUTCOME_GRACE => {}
+            _ => return None,
+        }
+        let body = html! {
+            body { main {
+                (layout::brand())
+                h1 { "Move in" }
+                p.notice {
+                    "Your login has ended. If the import has replaced your password, use the one from the old server. "
+                    a href="login?to=import" { "Log in again" }
+                }
+                (status(&step))
+            } }
+        };
+        let page = layout::document("Move in", "", body);
+        Some(headers::html(response, page))
     }
 }
 
@@ -91,14 +149,18 @@ impl Upload {
             replaces: false,
             before: 0,
         };
+        let mut so_far = Tallies::default();
         let mut send = |batch: crate::import::Batch| {
             import.before = batch.before;
-            moving.set(Step::Runs(batch.progress(total)));
+            moving.set(Step::Runs(batch.progress(total), Arc::new(so_far.clone())));
             let taken = console
                 .service
                 .import(caller, &mut import, batch.lines, || ());
             let taken = moving.runtime.block_on(taken);
-            taken.map_err(|error| Problem::Taker(Box::new(error)))
+            let taken = taken.map_err(|error| Problem::Taker(Box::new(error)))?;
+            so_far.merge(taken.clone());
+            moving.set(Step::Runs(READING.into(), Arc::new(so_far.clone())));
+            Ok(taken)
         };
         let done = dump.deliver(self.name.clone(), &|file| Box::new(file), &mut send);
         done.map_err(|error| error.to_string())
@@ -116,7 +178,7 @@ pub fn section() -> Markup {
 pub async fn show(call: &Call) -> Result<Shown> {
     let main = match call.console.moving.step() {
         Step::Nothing => choose(call),
-        Step::Over(_) if call.query.has("again") => choose(call),
+        Step::Over(..) if call.query.has("again") => choose(call),
         Step::Read(upload, report) => html! {
             h1 { (upload.name) }
             (moved::report(&report))
@@ -127,7 +189,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
                 (call.act("import", "forget", &[], "Take another file"))
             }
         },
-        step @ (Step::Runs(_) | Step::Over(_)) => html! {
+        step @ (Step::Runs(..) | Step::Over(..)) => html! {
             h1 { "Move in" }
             (call.block("moving", running(&step)))
         },
@@ -173,23 +235,34 @@ fn own_name(call: &Call) -> String {
 }
 
 fn running(step: &Step) -> Markup {
-    match step {
-        Step::Runs(text) => html! { p { (text) "…" } },
-        Step::Over(done) => html! {
-            @match &**done {
-                Ok(done) => (moved::outcome(done)),
-                Err(error) => p { "This has stopped: " (error) ". The same import goes on where it was." },
-            }
+    html! {
+        (status(step))
+        @if matches!(step, Step::Over(..)) {
             p { a href="users" { "To the users" } " · " a href="import?again=yes" { "Import again" } }
+        }
+    }
+}
+
+fn status(step: &Step) -> Markup {
+    match step {
+        Step::Runs(text, so_far) => html! {
+            p { "The import is running: " (text) "…" }
+            @if !so_far.kinds.is_empty() { (moved::outcome(so_far)) }
         },
-        Step::Nothing | Step::Read(..) => html! { p { a href="import" { "Go on" } } },
+        Step::Over(done, _) => match &**done {
+            Ok(done) => html! { p { "The import has finished." } (moved::outcome(done)) },
+            Err(error) => {
+                html! { p { "The import has failed: " (error) ". Import the same file again to continue." } }
+            }
+        },
+        Step::Nothing | Step::Read(..) => html! {},
     }
 }
 
 pub async fn act(call: &Call) -> Result<Done> {
     let moving = &call.console.moving;
     match (call.form.get("do"), moving.step()) {
-        (_, Step::Runs(_)) => Err(Fault::wrong("An import is running.")),
+        (_, Step::Runs(..)) => Err(Fault::wrong("An import is running.")),
         ("forget", _) => {
             moving.set(Step::Nothing);
             Ok(Done::said("import", "The file is gone from this node."))
@@ -212,10 +285,17 @@ fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
         key: None,
         ..call.caller()
     };
-    console.moving.set(Step::Runs("Beginning".into()));
+    console
+        .moving
+        .set(Step::Runs(READING.into(), Arc::default()));
+    console
+        .moving
+        .set_starter(sign(&call.viewer.token, STARTER, ""));
     let work = move || {
         let done = upload.import(&console, &caller);
-        console.moving.set(Step::Over(Arc::new(done)));
+        console
+            .moving
+            .set(Step::Over(Arc::new(done), Instant::now()));
     };
     let begun = thread::Builder::new().name("import".into()).spawn(work);
     begun.map_err(|error| {
@@ -230,7 +310,7 @@ pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> R
     call.check_form("import", "upload")?;
     let console = Arc::clone(&call.console);
     let moving = &console.moving;
-    if matches!(moving.step(), Step::Runs(_)) {
+    if matches!(moving.step(), Step::Runs(..)) {
         return Err(Fault::wrong("An import is running."));
     }
     let (name, file) = receive(call, request, payload, "dump").await?;

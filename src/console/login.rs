@@ -184,6 +184,7 @@ impl Console {
 /// Ends the login everywhere.
 pub async fn leave(call: &Call, client: &Client) -> HttpResponse {
     call.console.end_alone(&call.viewer.token);
+    call.console.moving.forget_login(&call.viewer.token);
     let ended = call
         .service()
         .end_login(&call.caller(), &call.viewer.token)

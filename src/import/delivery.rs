@@ -21,6 +21,8 @@ impl Batch {
     pub fn progress(&self, total: u64) -> String {
         match self.lines.last() {
             Some(Line::Message(_)) => format!("importing messages: {} of {total}", self.before),
+            Some(Line::Begin(_)) => "starting the import".into(),
+            Some(Line::End(_)) => "finishing the import".into(),
             line => format!("importing {}", line.map(Line::kind).unwrap_or_default()),
         }
     }
