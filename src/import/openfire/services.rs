@@ -69,6 +69,11 @@ impl Openfire {
                 continue;
             }
             let what = format!("{name} of {}", services.name(id));
+            if SHARED.contains(&name.as_str()) {
+                let why = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
+                self.report.decide(what, why);
+                continue;
+            }
             let why = "a setting of one chat service, which stays behind: here all have the same";
             self.report.lose(what, why);
         }
