@@ -34,6 +34,9 @@ pub use cli::run;
 /// Parts of the server that the fuzzer and the benchmarks call directly. Not an API for others.
 #[doc(hidden)]
 pub mod internals {
+    pub mod actions {
+        pub use crate::actions::directory::dn::key as dn_key;
+    }
     pub mod actors {
         pub use crate::actors::{Actors, Update, Updates};
     }
@@ -46,7 +49,15 @@ pub mod internals {
     pub mod config {
         pub use crate::config::Store;
     }
+    pub mod import {
+        pub use crate::actions::import::line::Line;
+        pub use crate::import::staff::Staff;
+        pub use crate::import::{Dump, Options};
+    }
     pub mod ldap {
+        pub use crate::ldap::ber::length as element_length;
+        pub use crate::ldap::filter::{encode as encode_filter, escape};
+        pub use crate::ldap::message::read as read_message;
         pub use crate::ldap::{Connection, Security, Server, trusting};
     }
     pub mod raft {
@@ -71,6 +82,7 @@ pub mod internals {
         }
     }
     pub mod xmpp {
+        pub use crate::xmpp::proxy_protocol::read_header as read_proxy_header;
         pub mod stream {
             pub use crate::stream::*;
         }

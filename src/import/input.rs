@@ -8,6 +8,8 @@ use flate2::read::MultiGzDecoder;
 
 const BUFFER: usize = 256 << 10;
 const GZIP: &[u8] = &[0x1f, 0x8b];
+/// A gzip file can contain itself, so unpacking has to stop somewhere.
+const GZIP_LAYERS_MAX: usize = 8;
 
 /// What is in a file.
 pub struct Input {
@@ -23,7 +25,13 @@ impl Input {
     /// The file cannot be read, or is packed and damaged.
     pub fn new(file: impl Read + 'static) -> io::Result<Self> {
         let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER, file));
+        let mut layers = 0;
         while inner.fill_buf()?.starts_with(GZIP) {
+            layers += 1;
+            if layers > GZIP_LAYERS_MAX {
+                let why = format!("compressed more than {GZIP_LAYERS_MAX} times: unpack it first");
+                return Err(io::Error::new(io::ErrorKind::InvalidData, why));
+            }
             let unpacked = MultiGzDecoder::new(inner);
             inner = Box::new(BufReader::with_capacity(BUFFER, unpacked));
         }
@@ -175,6 +183,12 @@ mod tests {
         ] {
             assert_eq!(read(&saved), text);
         }
+    }
+
+    #[test]
+    fn endless_layers_of_gzip_are_refused() {
+        let nested = (0..=GZIP_LAYERS_MAX).fold(b"a".to_vec(), |bytes, _| packed(&bytes));
+        assert!(Input::new(io::Cursor::new(nested)).is_err());
     }
 
     #[test]

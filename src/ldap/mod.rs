@@ -2,11 +2,11 @@
 //!
 //! It is small, so that nothing that a server sends can end the process or fill its memory.
 
-mod ber;
+pub mod ber;
 mod connection;
 mod error;
-mod filter;
-mod message;
+pub mod filter;
+pub mod message;
 mod tls;
 
 pub use connection::{Connection, Search, Security, Server};

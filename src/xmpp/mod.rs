@@ -60,7 +60,7 @@ mod pace;
 mod pages;
 mod presence;
 mod progress;
-mod proxy_protocol;
+pub mod proxy_protocol;
 mod pubsub;
 mod resumption;
 mod retraction;

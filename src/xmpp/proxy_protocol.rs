@@ -23,11 +23,23 @@ const BODY: u16 = 1024;
 pub async fn read(socket: &mut TcpStream) -> io::Result<Option<IpAddr>> {
     let mut start = [0; SIGNATURE.len()];
     let length = socket.peek(&mut start).await?;
-    match &start[..length] {
-        [b'P', ..] => read_line(socket).await,
-        start @ [_, ..] if SIGNATURE.starts_with(start) => read_binary(socket).await,
-        _ => Ok(None),
-    }
+    read_header(&start[..length], socket).await
+}
+
+/// As [`read`], given the first bytes of the stream, which were only peeked at.
+///
+/// # Errors
+/// The stream ends early, or the header is not valid.
+pub async fn read_header(
+    start: &[u8],
+    stream: &mut (impl AsyncRead + Unpin),
+) -> io::Result<Option<IpAddr>> {
+    let address = match start {
+        [b'P', ..] => read_line(stream).await?,
+        [_, ..] if SIGNATURE.starts_with(start) => read_binary(stream).await?,
+        _ => None,
+    };
+    Ok(address.map(|address| address.to_canonical()))
 }
 
 fn invalid() -> io::Error {
@@ -59,7 +71,7 @@ async fn read_binary(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option
     socket.read_exact(&mut signature).await?;
     let (command, family) = (socket.read_u8().await?, socket.read_u8().await?);
     let length = socket.read_u16().await?;
-    if signature != *SIGNATURE || command >> 4 != 2 || length > BODY {
+    if signature != *SIGNATURE || !matches!(command, 0x20 | 0x21) || length > BODY {
         return Err(invalid());
     }
     let mut body = vec![0; length.into()];
@@ -70,8 +82,7 @@ async fn read_binary(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option
         0x11 => Some(first::<4>(&body)?.into()),
         0x21 => Some(first::<16>(&body)?.into()),
         _ => None,
-    }
-    .map(|address: IpAddr| address.to_canonical()))
+    })
 }
 
 fn first<const N: usize>(body: &[u8]) -> io::Result<[u8; N]> {
@@ -137,7 +148,8 @@ mod tests {
         let long = [&b"PROXY "[..], &[b'x'; 200]].concat();
         let huge = [&SIGNATURE[..], &[0x21, 0x11, 0xff, 0xff]].concat();
         let short = binary(0x21, 0x11, &[1, 2]);
-        for bytes in [&b"POST / HTTP/1.1\r\n"[..], &long, &huge, &short] {
+        let unknown = binary(0x22, 0x11, &[0; 12]);
+        for bytes in [&b"POST / HTTP/1.1\r\n"[..], &long, &huge, &short, &unknown] {
             after(bytes).await.unwrap_err();
         }
     }

@@ -1,11 +1,17 @@
 //! Fuzz targets: every reader of foreign bytes. `make fuzz` runs them for long, `make test` on a
 //! few inputs.
 
+mod csv;
+mod dumps;
 mod entities;
 mod headers;
+mod ldap;
+#[cfg(test)]
+mod mutation;
 mod names;
 mod paths;
 mod proposals;
+mod proxy_protocol;
 mod streams;
 
 pub use proposals::seeds;
@@ -22,7 +28,31 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("headers", headers::any),
     ("proposals", proposals::any),
     ("streams", streams::any),
+    ("ldap-message", ldap::message),
+    ("ldap-filter", ldap::filter),
+    ("ldap-dn", ldap::dn),
+    ("sql", dumps::sql),
+    ("hsqldb", dumps::hsqldb),
+    ("csv", csv::any),
+    ("proxy", proxy_protocol::any),
 ];
+
+/// The names and contents of the files in `fuzz/seeds/<target>`, sorted by name.
+#[cfg(test)]
+fn seed_files(target: &str) -> Vec<(String, Vec<u8>)> {
+    let folder = format!("{}/fuzz/seeds/{target}", env!("CARGO_MANIFEST_DIR"));
+    let read = |file: std::io::Result<std::fs::DirEntry>| {
+        let file = file.expect("a file");
+        let name = file.file_name().to_string_lossy().into_owned();
+        (name, std::fs::read(file.path()).expect("a file"))
+    };
+    let mut files: Vec<_> = std::fs::read_dir(folder)
+        .expect("a folder")
+        .map(read)
+        .collect();
+    files.sort();
+    files
+}
 
 #[test]
 fn every_target_takes_its_first_inputs() {

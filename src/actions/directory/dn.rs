@@ -22,14 +22,14 @@ pub fn key(dn: &str) -> Key {
                 let code = code.and_then(|code| u8::from_str_radix(code, 16).ok());
                 match code {
                     Some(code) => {
-                        normal.push(code);
+                        push_byte(&mut normal, code);
                         rest = text.get(2..).unwrap_or_default().chars();
                     }
                     None => push(&mut normal, rest.next().unwrap_or('\\')),
                 }
                 end = normal.len();
             }
-            // No name has this byte, so an escaped separator is another one.
+            // The zero marks a separator, so that an escaped one is different.
             ',' | ';' | '=' | '+' => {
                 normal.truncate(end);
                 normal.extend([0, u8::try_from(c).unwrap_or(b',')]);
@@ -54,7 +54,17 @@ pub fn key(dn: &str) -> Key {
 }
 
 fn push(bytes: &mut Vec<u8>, c: char) {
-    bytes.extend(c.encode_utf8(&mut [0; 4]).bytes());
+    for byte in c.encode_utf8(&mut [0; 4]).bytes() {
+        push_byte(bytes, byte);
+    }
+}
+
+/// A zero in a value is doubled, so that it cannot pass for the mark of a separator.
+fn push_byte(bytes: &mut Vec<u8>, byte: u8) {
+    bytes.push(byte);
+    if byte == 0 {
+        bytes.push(0);
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@
 
 mod bind;
 mod check;
-mod dn;
+pub mod dn;
 mod group_identity;
 mod groups;
 mod guard;

@@ -44,25 +44,27 @@ fn key(by: &[String], table: &str, values: &[Value], tables: &Tables) -> Key {
 impl Log {
     pub fn read(
         &mut self,
-        input: impl BufRead,
+        mut input: impl BufRead,
         tables: &mut Tables,
         lobs: &mut Lobs,
     ) -> Result<()> {
         let mut waiting = Vec::new();
-        let read = each_line(input, |line| {
+        let mut is_refused = false;
+        let read = each_line(&mut input, |line| {
             if line != Line::Commit {
                 waiting.push(line);
                 return Ok(());
             }
             for line in waiting.drain(..) {
-                note(&line, tables, lobs)?;
+                note(&line, tables, lobs).inspect_err(|_| is_refused = true)?;
                 self.apply(line, tables);
             }
             Ok(())
         });
-        // A server that was killed has written a part of its last line.
+        // A server that was killed has written a part of its last line. Damage before that line would
+        // silently lose the changes after it.
         match read {
-            Err(_) if !waiting.is_empty() || !self.tables.is_empty() => Ok(()),
+            Err(_) if !is_refused && input.fill_buf()?.is_empty() => Ok(()),
             read => read.map(drop),
         }
     }

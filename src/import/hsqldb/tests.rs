@@ -103,6 +103,12 @@ fn a_server_that_was_killed_while_it_wrote_everything_anew_has_two_of_all() {
 }
 
 #[test]
+fn a_log_that_is_damaged_before_its_last_line_is_refused() {
+    let log = "INSERT INTO OFUSER VALUES('cyd',3)\nCOMMIT\nINSERT INTO OFUSER VALUES('do\nCOMMIT\n";
+    assert!(names(SCRIPT, Some(log)).is_err());
+}
+
+#[test]
 fn a_script_that_is_cut_or_empty_is_refused() {
     let cut = &SCRIPT[..SCRIPT.len() - 4];
     for script in [cut, ""] {

@@ -124,7 +124,7 @@ pub fn person(
     let (first, name) = (cell(Column::FirstName), cell(Column::Name));
     let last = cell(Column::LastName).or_else(|| name.clone());
     let first_and_last = first.map(|first| match last {
-        Some(last) => format!("{first} {last}"),
+        Some(last) => clean(&format!("{first} {last}")).to_owned(),
         None => first,
     });
     // Spaces may be part of a password.
@@ -133,8 +133,7 @@ pub fn person(
     let department = || cell(Column::Department).map(|name| vec![name]);
     Ok(Person {
         line,
-        // A leading apostrophe marks text for a spreadsheet, and is never part of a username.
-        username: username.strip_prefix('\'').unwrap_or(&username).to_owned(),
+        username: clean_username(&username).to_owned(),
         derived_from,
         name: cell(Column::FullName)
             .or(first_and_last)
@@ -176,6 +175,16 @@ fn has_value(cell: &str) -> bool {
     !cell.is_empty() && !ERROR_VALUES.contains(&cell)
 }
 
+/// A leading apostrophe marks text for a spreadsheet, and is never part of a username. Cleaning the
+/// result again changes nothing, so the server reads the same name that the CLI has shown.
+fn clean_username(username: &str) -> &str {
+    let mut username = clean(username);
+    while let Some(rest) = username.strip_prefix('\'') {
+        username = clean(rest);
+    }
+    if has_value(username) { username } else { "" }
+}
+
 fn local_part(address: &str) -> String {
     address.split('@').next().unwrap_or_default().to_owned()
 }
@@ -208,9 +217,12 @@ pub fn join_groups(groups: &[String]) -> String {
 /// Trims invisible characters, and unwraps the `="007"` that keeps a spreadsheet from reading a number.
 pub fn clean(cell: &str) -> &str {
     let is_invisible = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
-    let cell = cell.trim_matches(is_invisible);
-    let text = cell
+    let mut cell = cell.trim_matches(is_invisible);
+    while let Some(text) = cell
         .strip_prefix("=\"")
-        .and_then(|cell| cell.strip_suffix('"'));
-    text.unwrap_or(cell).trim_matches(is_invisible)
+        .and_then(|cell| cell.strip_suffix('"'))
+    {
+        cell = text.trim_matches(is_invisible);
+    }
+    cell
 }
