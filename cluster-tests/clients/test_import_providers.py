@@ -166,7 +166,8 @@ def test_only_stored_messages_are_counted_and_a_run_that_stored_none_is_repeated
     second = run(empty, dump, "--yes")["messages"]
     assert (second["new"], second["skipped"]) == (300, 1)
     assert archive(empty, "bob", "secret")
-    assert "messages" not in run(empty, dump, "--yes")
+    third = run(empty, dump, "--yes")["messages"]
+    assert (third["new"], third["same"], third["skipped"]) == (0, 300, 1)
 
 
 def test_rows_about_users_and_groups_of_the_directory_are_applied(slapd, trusting, tmp_path):
@@ -217,6 +218,12 @@ def test_settings_that_hearth_does_not_honour_are_decisions(tmp_path, key, value
     base = {**LDAP, "ldap.host": "dc1.corp.example", "ldap.adminPassword": "secret"}
     assert decisions(write_dump(tmp_path, {**base, key: value})) == {key}
     assert not decisions(write_dump(tmp_path, {**base, key: harmless}))
+
+
+def test_room_creation_rules_of_further_services_are_decisions(tmp_path):
+    services = [{"serviceid": 1, "subdomain": "conference"}, {"serviceid": 2, "subdomain": "board"}]
+    rules = [{"serviceid": service, "name": "create.anyone", "propvalue": "true"} for service in (1, 2)]
+    assert decisions(write_dump(tmp_path, {}, ofuser=[ADMIN], ofmucservice=services, ofmucserviceprop=rules)) == {"create.anyone of board"}
 
 
 @pytest.mark.parametrize(("stored", "expected"), [({}, "true"), ({"register.password": "false"}, "false")])

@@ -1,11 +1,15 @@
 //! The archive of a user: its messages by contact, by time and by number.
 
+#[cfg(test)]
+mod backfill_tests;
 mod ids;
 mod person;
 mod reader;
 mod retention;
 #[cfg(test)]
 pub mod tests;
+mod timeline;
+mod verify;
 
 use std::io;
 use std::sync::Arc;
@@ -16,6 +20,7 @@ pub use self::ids::ArchiveIds;
 pub use self::person::{Archive, Found};
 use self::reader::Reader;
 pub use self::retention::start_retention;
+pub use self::verify::Expected;
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::state::messages::Archived;
@@ -138,6 +143,7 @@ impl Service {
             archived: state.ledger_keys(Ledger::Archive),
             erased: state.messages.erased.clone(),
             times: state.messages.times.clone(),
+            backfill: state.messages.backfill.clone(),
             archives: state.messages.archives.clone(),
             owner,
         };

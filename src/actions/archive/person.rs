@@ -38,6 +38,16 @@ impl Archive {
         self.with(mark, self.state.ledger_keys(Ledger::Archive))
     }
 
+    /// The messages that a user finds of the conversation with one contact.
+    pub fn conversation(
+        &self,
+        username: &Localpart,
+        contact: &BareJid,
+    ) -> impl Iterator<Item = io::Result<Found>> {
+        let mark = self.state.messages.archives.mark(username, Some(contact));
+        self.with(mark, self.state.ledger_keys(Ledger::Archive))
+    }
+
     /// What a user has written that is not in the own archive: messages to rooms, and text that no
     /// archive may list.
     pub fn written_elsewhere(

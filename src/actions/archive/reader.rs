@@ -4,11 +4,11 @@ use std::io;
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::timeline::Timeline;
 use super::{ArchiveError, End, Owner, PAGE_MAX, Page, Query};
-use crate::base::clock::Timestamp;
 use crate::base::jid::Jid;
 use crate::raft::{FindByMark, LedgerReader, Order, Space};
-use crate::state::messages::{Archived, Archives, Erased, Times, room_mark};
+use crate::state::messages::{Archived, Archives, Backfill, Erased, Segment, Times, room_mark};
 use crate::state::{Mark, encoding};
 
 /// A page ends when its messages have this many bytes.
@@ -27,6 +27,7 @@ pub struct Reader {
     pub archived: Range<u64>,
     pub erased: Erased,
     pub times: Times,
+    pub backfill: Backfill,
     pub archives: Archives,
     pub owner: Owner,
 }
@@ -39,20 +40,20 @@ impl Reader {
         for id in places.chain(&query.ids) {
             self.check(*id)?;
         }
-        let range = self.range(query)?;
+        let segments = self.segments(query)?;
         if !query.ids.is_empty() {
-            return self.named(query, &range);
+            return self.named(query, &segments);
         }
         if query.limit == 0 {
             let mark = self.mark(query.with.as_ref());
-            let all = self.find(mark, range, Order::Ascending, COUNTED_MAX + 1)?;
+            let all = self.find(mark, segments, Order::Ascending, COUNTED_MAX + 1)?;
             return Ok(Page {
                 is_complete: all.is_empty(),
                 count: (all.len() <= COUNTED_MAX).then_some(all.len()),
                 ..Page::default()
             });
         }
-        let mut page = self.collect(query, range)?;
+        let mut page = self.collect(query, segments)?;
         if query.from_end {
             page.messages.reverse();
         }
@@ -64,7 +65,8 @@ impl Reader {
     /// The oldest and the newest message.
     pub fn ends(&self) -> Result<Option<(End, End)>, ArchiveError> {
         let end = |order| -> Result<Option<End>, ArchiveError> {
-            let found = self.find(self.mark(None), self.archived.clone(), order, 1)?;
+            let all = self.backfill.segments(self.archived.clone());
+            let found = self.find(self.mark(None), all, order, 1)?;
             let Some(id) = found.first() else {
                 return Ok(None);
             };
@@ -74,7 +76,7 @@ impl Reader {
     }
 
     /// The first messages in the direction of the query.
-    fn collect(&self, query: &Query, mut range: Range<u64>) -> Result<Page, ArchiveError> {
+    fn collect(&self, query: &Query, mut segments: Vec<Segment>) -> Result<Page, ArchiveError> {
         let mark = self.mark(query.with.as_ref());
         let limit = query.limit.min(PAGE_MAX);
         let order = match query.from_end {
@@ -84,7 +86,7 @@ impl Reader {
         let (mut page, mut bytes, mut read) = (Page::default(), 0, 0);
         loop {
             let wanted = limit + 1 - page.messages.len();
-            let ids = self.find(mark, range.clone(), order, wanted)?;
+            let ids = self.find(mark, segments.clone(), order, wanted)?;
             for id in &ids {
                 if page.messages.len() == limit || bytes >= PAGE_BYTES {
                     return Ok(page);
@@ -100,8 +102,8 @@ impl Reader {
             }
             match ids.last() {
                 Some(last) if ids.len() == wanted => match order {
-                    Order::Ascending => range.start = last + 1,
-                    Order::Descending => range.end = *last,
+                    Order::Ascending => self.keep_after(&mut segments, *last),
+                    Order::Descending => self.keep_before(&mut segments, *last),
                 },
                 _ => {
                     page.is_complete = true;
@@ -112,11 +114,12 @@ impl Reader {
     }
 
     /// The messages that the query names, as far as the rest of it allows.
-    fn named(&self, query: &Query, range: &Range<u64>) -> Result<Page, ArchiveError> {
+    fn named(&self, query: &Query, segments: &[Segment]) -> Result<Page, ArchiveError> {
         let mut ids = query.ids.clone();
         ids.sort_unstable();
         ids.dedup();
-        ids.retain(|id| range.contains(id));
+        ids.retain(|id| self.segment_of(segments, *id).is_some());
+        ids.sort_by_key(|id| self.segment_of(segments, *id));
         let mut page = Page {
             is_complete: true,
             ..Page::default()
@@ -147,56 +150,89 @@ impl Reader {
 
     /// The message must be in the archive of this user.
     fn check(&self, id: u64) -> Result<(), ArchiveError> {
-        let is_there = self.archived.contains(&id)
-            && !self
-                .find(self.mark(None), id..id + 1, Order::Ascending, 1)?
-                .is_empty();
+        let is_there = self.archived.contains(&id) && !self.erased.contains(id) && {
+            let found = self
+                .index
+                .find(self.mark(None), id..id + 1, Order::Ascending, 1)?;
+            !found.is_empty()
+        };
         is_there.then_some(()).ok_or(ArchiveError::Unknown)
     }
 
-    /// As [`FindByMark::find`], without erased messages.
+    /// As [`FindByMark::find`], segment by segment and without erased messages.
     fn find(
         &self,
         mark: Mark,
-        mut ids: Range<u64>,
+        mut segments: Vec<Segment>,
         order: Order,
         limit: usize,
     ) -> io::Result<Vec<u64>> {
+        if matches!(order, Order::Descending) {
+            segments.reverse();
+        }
         let mut kept = Vec::new();
-        loop {
-            let wanted = limit - kept.len();
-            let found = self.index.find(mark, ids.clone(), order, wanted)?;
-            match (found.last(), order) {
-                (Some(last), Order::Ascending) => ids.start = last + 1,
-                (Some(last), Order::Descending) => ids.end = *last,
-                (None, _) => return Ok(kept),
+        for mut segment in segments {
+            loop {
+                let (ids, wanted) = (self.backfill.trim(&segment), limit - kept.len());
+                if ids.is_empty() || wanted == 0 {
+                    break;
+                }
+                let found = self.index.find(mark, ids, order, wanted)?;
+                let is_kept =
+                    |id: &u64| self.backfill.is_in(&segment, *id) && !self.erased.contains(*id);
+                kept.extend(found.iter().copied().filter(is_kept));
+                match (found.last().filter(|_| found.len() == wanted), order) {
+                    (Some(last), Order::Ascending) => segment.ids.start = last + 1,
+                    (Some(last), Order::Descending) => segment.ids.end = *last,
+                    (None, _) => break,
+                }
             }
-            let is_over = found.len() < wanted;
-            kept.extend(found.into_iter().filter(|id| !self.erased.contains(*id)));
-            if is_over || kept.len() == limit {
-                return Ok(kept);
+        }
+        Ok(kept)
+    }
+
+    /// The parts of the archive, of all users, that the query covers, oldest first.
+    fn segments(&self, query: &Query) -> io::Result<Vec<Segment>> {
+        let timeline = Timeline {
+            ledger: &*self.ledger,
+            times: &self.times,
+            backfill: &self.backfill,
+        };
+        let all = self.backfill.segments(self.archived.clone());
+        let mut segments = all.clone();
+        for id in &query.after {
+            // A message that is in no segment was purged, so it is older than everything.
+            if let Some(at) = self.segment_of(&all, *id) {
+                cut_start(&mut segments, at, id + 1);
             }
+        }
+        for id in &query.before {
+            cut_end(&mut segments, self.segment_of(&all, *id).unwrap_or(0), *id);
+        }
+        for (segment, whole) in segments.iter_mut().zip(&all) {
+            if !segment.ids.is_empty() {
+                let timely = timeline.between(whole, query.start, query.end)?.ids;
+                segment.ids = segment.ids.start.max(timely.start)..segment.ids.end.min(timely.end);
+            }
+        }
+        Ok(segments)
+    }
+
+    fn segment_of(&self, segments: &[Segment], id: u64) -> Option<usize> {
+        let mut segments = segments.iter();
+        segments.position(|segment| self.backfill.is_in(segment, id))
+    }
+
+    fn keep_after(&self, segments: &mut [Segment], id: u64) {
+        if let Some(at) = self.segment_of(segments, id) {
+            cut_start(segments, at, id + 1);
         }
     }
 
-    /// The numbers between which the messages are, of all users.
-    fn range(&self, query: &Query) -> io::Result<Range<u64>> {
-        let Range { mut start, mut end } = self.archived.clone();
-        let runs = self.times.runs(self.archived.clone());
-        if let Some(time) = query.start {
-            start = first_since(&*self.ledger, &runs, time)?.unwrap_or(end);
+    fn keep_before(&self, segments: &mut [Segment], id: u64) {
+        if let Some(at) = self.segment_of(segments, id) {
+            cut_end(segments, at, id);
         }
-        if let Some(Timestamp(time)) = query.end {
-            let next = Timestamp(time.saturating_add(1));
-            end = end_before(&*self.ledger, &runs, next)?.unwrap_or(start);
-        }
-        for id in &query.after {
-            start = start.max(id + 1);
-        }
-        for id in &query.before {
-            end = end.min(*id);
-        }
-        Ok(start..end.max(start))
     }
 
     fn message(&self, id: u64) -> io::Result<Option<Archived>> {
@@ -204,56 +240,18 @@ impl Reader {
     }
 }
 
-/// The first message from that time on, in runs whose times never go back.
-fn first_since(
-    ledger: &dyn LedgerReader,
-    runs: &[Range<u64>],
-    time: Timestamp,
-) -> io::Result<Option<u64>> {
-    for run in runs {
-        let first = bisect(ledger, run.clone(), time)?;
-        if first < run.end {
-            return Ok(Some(first));
-        }
+/// Empties the segments before the one at index `at`, and lets that one begin no earlier than `start`.
+fn cut_start(segments: &mut [Segment], at: usize, start: u64) {
+    for (index, Segment { ids, .. }) in segments.iter_mut().enumerate().take(at + 1) {
+        ids.start = ids.start.max(if index == at { start } else { ids.end });
     }
-    Ok(None)
 }
 
-/// The end of the messages before that time. What a clock that was ahead has dated is as old as the
-/// message after it.
-pub fn end_before(
-    ledger: &dyn LedgerReader,
-    runs: &[Range<u64>],
-    time: Timestamp,
-) -> io::Result<Option<u64>> {
-    for run in runs.iter().rev() {
-        let end = bisect(ledger, run.clone(), time)?;
-        if end > run.start {
-            return Ok(Some(end));
-        }
+/// Lets the segment at index `at` end no later than `end`, and empties those after it.
+fn cut_end(segments: &mut [Segment], at: usize, end: u64) {
+    for (index, Segment { ids, .. }) in segments.iter_mut().enumerate().skip(at) {
+        ids.end = ids.end.min(if index == at { end } else { ids.start });
     }
-    Ok(None)
-}
-
-fn bisect(ledger: &dyn LedgerReader, run: Range<u64>, time: Timestamp) -> io::Result<u64> {
-    let Range { mut start, mut end } = run;
-    while start < end {
-        let middle = start + (end - start) / 2;
-        match first_of(ledger, middle..end)? {
-            Some((id, one)) if one.at < time => start = id + 1,
-            _ => end = middle,
-        }
-    }
-    Ok(start)
-}
-
-/// The first message that is there. Others are erased, or were purged just now.
-fn first_of(ledger: &dyn LedgerReader, ids: Range<u64>) -> io::Result<Option<(u64, Archived)>> {
-    let found = ledger.range(Space::Archive, ids, Order::Ascending, 1)?;
-    let found = found.into_iter().next();
-    found
-        .map(|(id, stored)| Ok((id, decode(id, &stored)?)))
-        .transpose()
 }
 
 fn message(ledger: &dyn LedgerReader, id: u64) -> io::Result<Option<Archived>> {

@@ -5,12 +5,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::reader::end_before;
+use super::timeline::Timeline;
 use crate::actions::{Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::worker::{Next, Worker};
-use crate::state::messages::{Command as Messages, JUMP};
-use crate::state::{Command, Ledger};
+use crate::raft::LedgerReader;
+use crate::state::messages::{Command as Messages, ERASED_MAX, Erasure, JUMP, Segment};
+use crate::state::{Command, State};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -66,37 +67,87 @@ impl Service {
         }
     }
 
+    /// Messages from before the returned time have expired at `now`.
+    pub fn archive_cutoff(&self, now: Timestamp) -> Timestamp {
+        match self.config().xmpp.archive_days {
+            0 => Timestamp(i64::MIN),
+            days => now.earlier(DAY * days),
+        }
+    }
+
     /// Forgets all messages that are too old or too many.
     ///
     /// # Errors
     /// The disk failed, or the cluster cannot answer.
     async fn purge_archive(&self, time: Timestamp) -> Result<(), ServiceError> {
-        let config = &self.config().xmpp;
+        let cutoff = self.archive_cutoff(time);
         let state = self.local();
-        let time = match config.archive_days {
-            0 => Timestamp(i64::MIN),
-            days => time.earlier(DAY * days),
-        };
-        let archived = state.ledger_keys(Ledger::Archive);
-        let runs = state.messages.times.runs(archived.clone());
-        let ledger = Arc::clone(&self.parts.ledgers);
-        let oldest = archived.start;
-        let beyond = match config.archive_messages {
-            0 => oldest,
+        let archived = state.messages.archived();
+        let beyond = match self.config().xmpp.archive_messages {
+            0 => archived.start,
             most => archived.end.saturating_sub(most),
         };
-        let find = move || end_before(&*ledger, &runs, time);
-        let found: Result<io::Result<Option<u64>>, _> = tokio::task::spawn_blocking(find).await;
-        let before = found.map_err(ServiceError::internal)?;
-        let before = before
-            .map_err(ServiceError::internal)?
-            .unwrap_or(oldest)
-            .max(beyond);
-        if before > oldest {
+        let (ledger, searched) = (Arc::clone(&self.parts.ledgers), Arc::clone(&state));
+        let find = move || find_expired(&*ledger, &searched, cutoff);
+        let found = tokio::task::spawn_blocking(find).await;
+        let found = found.map_err(ServiceError::internal)?;
+        let (before, backfilled) = found.map_err(ServiceError::internal)?;
+        let before = before.max(beyond);
+        if before > archived.start {
             self.act_alone(Command::Messages(Messages::Purge { before }))
                 .await?;
             tracing::info!(before, "old messages are purged from the archive");
         }
+        for mut segment in backfilled {
+            segment.ids.start = segment.ids.start.max(before);
+            self.erase_segment(&state, &segment).await?;
+        }
         Ok(())
     }
+
+    /// A purge removes only the lowest numbers, so expired backfilled messages are erased one by one.
+    async fn erase_segment(&self, state: &State, segment: &Segment) -> Result<(), ServiceError> {
+        let messages = &state.messages;
+        let is_left = |id: &u64| messages.backfill.contains(*id) && !messages.erased.contains(*id);
+        for start in segment.ids.clone().step_by(ERASED_MAX) {
+            let ids = (start..segment.ids.end).take(ERASED_MAX).filter(is_left);
+            let erasures: Vec<_> = ids
+                .map(|message| Erasure {
+                    message,
+                    place: None,
+                })
+                .collect();
+            if erasures.is_empty() {
+                tokio::task::yield_now().await;
+            } else {
+                self.act_alone(Command::Messages(Messages::Erase(erasures)))
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The number before which all regular messages have expired, and the expired backfilled ones.
+fn find_expired(
+    ledger: &dyn LedgerReader,
+    state: &State,
+    cutoff: Timestamp,
+) -> io::Result<(u64, Vec<Segment>)> {
+    let messages = &state.messages;
+    let timeline = Timeline {
+        ledger,
+        times: &messages.times,
+        backfill: &messages.backfill,
+    };
+    let regular = Segment {
+        ids: messages.archived(),
+        is_backfill: false,
+    };
+    let mut backfilled = messages.backfill.segments(messages.archived());
+    backfilled.retain(|segment| segment.is_backfill);
+    for segment in &mut backfilled {
+        segment.ids.end = timeline.end_before(segment, cutoff)?;
+    }
+    Ok((timeline.end_before(&regular, cutoff)?, backfilled))
 }

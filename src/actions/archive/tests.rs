@@ -141,6 +141,7 @@ fn archive_without(
         archived: state.archived(),
         erased: state.erased.clone(),
         times: state.times.clone(),
+        backfill: state.backfill.clone(),
         archives: state.archives.clone(),
         owner: Owner::User(Localpart::parse("ann").unwrap()),
     };

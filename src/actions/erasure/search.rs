@@ -7,6 +7,7 @@ use tokio::sync::mpsc::Sender;
 
 use super::Messages;
 use crate::actions::archive::{Archive, Found};
+use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::messages::{ERASED_MAX, Erasure, Place, archives_with};
 use crate::state::rooms::Address;
@@ -19,6 +20,9 @@ pub struct Search {
     pub with_written: bool,
     pub batches: Sender<Vec<Erasure>>,
 }
+
+/// The times of sent messages that only the sender's archive lists, by recipient and sender.
+type Unshared = BTreeMap<(Localpart, BareJid), BTreeSet<Timestamp>>;
 
 /// A search under way.
 struct Course<'s> {
@@ -61,12 +65,22 @@ impl Course<'_> {
         let Search {
             archive, username, ..
         } = self.search;
+        let may_have_copies =
+            self.search.with_written && !archive.state.messages.backfill.is_empty();
+        let mut unshared = Unshared::new();
         for found in archive.of(username) {
             let found = found?;
             let is_shared = self.owners(&found).any(|owner| owner != username);
             let message = &found.archived.message;
             let archives = &archive.state.messages.archives;
             if !is_shared {
+                if may_have_copies
+                    && archives.has_written(username, message, &found.marks)
+                    && let Some(recipient) = message.to.bare.localpart()
+                {
+                    let times = unshared.entry((recipient, message.from.bare.clone()));
+                    times.or_default().insert(found.archived.at);
+                }
                 self.counts.own += 1;
                 self.take(&found)?;
             } else if self.search.with_written
@@ -74,6 +88,26 @@ impl Course<'_> {
             {
                 self.counts.written += 1;
                 self.take(&found)?;
+            }
+        }
+        self.search_copies(&unshared)
+    }
+
+    /// An import stores a message twice if its sender and its recipient got it in different runs.
+    fn search_copies(&mut self, unshared: &Unshared) -> io::Result<()> {
+        let Search {
+            archive, username, ..
+        } = self.search;
+        for ((recipient, sender), times) in unshared {
+            for found in archive.conversation(recipient, sender) {
+                let found = found?;
+                if found.archived.message.from.bare == *sender
+                    && times.contains(&found.archived.at)
+                    && self.owners(&found).all(|owner| owner != username)
+                {
+                    self.counts.written += 1;
+                    self.take(&found)?;
+                }
             }
         }
         Ok(())

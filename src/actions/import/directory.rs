@@ -7,7 +7,8 @@ use crate::state::lockouts::Command as Lockouts;
 use crate::state::users::{Changes, Command as Users};
 
 use super::line::{Account, AccountExtras, Directory, GroupSharing, Property};
-use super::{Fate, Fates, Plan, Run, ServiceError, check};
+use super::room_groups::NO_SUCH_GROUP;
+use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
 use crate::actions::properties::LDAP_HOST;
 use crate::actions::{Invalid, groups};
 
@@ -115,12 +116,13 @@ impl Run<'_> {
     pub(super) async fn group_sharing(
         &mut self,
         all: impl Iterator<Item = GroupSharing>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
-        self.carry_out(all.map(|group| self.plan_sharing(group)).collect())
-            .await
+        let plans = all.map(|group| self.plan_sharing(group, done)).collect();
+        self.carry_out(plans).await
     }
 
-    fn plan_sharing(&self, group: GroupSharing) -> Plan {
+    fn plan_sharing(&self, group: GroupSharing, done: &mut Done) -> Plan {
         let GroupSharing {
             name,
             shared,
@@ -132,12 +134,27 @@ impl Run<'_> {
         let Some(old) = self.state.groups.get(&name) else {
             return (name, self.missing("group"), Vec::new());
         };
-        sharing
-            .with_groups
-            .retain(|other| self.state.groups.contains(other));
+        let mut skipped = Vec::new();
+        sharing.with_groups.retain(|other| {
+            let exists = self.state.groups.contains(other);
+            if !exists {
+                let why = Some(NO_SUCH_GROUP.to_owned());
+                skipped.push((format!("{name} shared with {other}"), Fate::Skipped(why)));
+            }
+            exists
+        });
+        done.add("group audiences", skipped);
         let is_same = old.shared == shared && old.sharing == sharing;
+        let with_all_groups = Sharing {
+            with_groups: sharing.with_groups.clone(),
+            ..old.sharing.clone()
+        };
+        let lacks_only_groups = old.shared == shared
+            && with_all_groups == sharing
+            && old.sharing.with_groups.is_subset(&sharing.with_groups);
         let is_configured = old.shared || old.sharing != Sharing::default();
-        let fate = self.fate((is_same || is_configured).then_some(is_same));
+        let conflicts = is_configured && !lacks_only_groups;
+        let fate = self.fate((is_same || conflicts).then_some(is_same));
         if !matches!(fate, Fate::New | Fate::Replaced) {
             return (name, fate, Vec::new());
         }

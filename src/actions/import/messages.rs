@@ -1,44 +1,61 @@
-//! Messages of another server.
+//! Imports messages, or compares them with the archive.
+//!
+//! Messages have no names to compare. The state knows them by their position in the import, so a
+//! client has to send them in order and without gaps.
 
-use crate::base::jid::{Domain, Jid};
-use crate::state::messages::{Command as Messages, Restoration, Restored};
-use crate::state::{Command, Reply};
+use std::sync::Arc;
+
+use crate::state::messages::{ArchiveOwner, Command as Messages, Restoration, Restored, room_mark};
+use crate::state::{Command, Mark, Reply};
 
 use super::line::Message;
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
+use crate::actions::archive::Expected;
+use crate::base::clock::Timestamp;
 
 impl Run<'_> {
-    /// They have no names to compare. But the state knows how many of this import it has, so none
-    /// may be left out.
     pub(super) async fn messages(&mut self, all: Vec<Message>) -> Result<Fates, ServiceError> {
-        let (count, before) = (all.len() as u64, self.import.before);
-        let (archive, id) = (&self.state.messages, &self.import.id);
-        let known = match before {
-            0 => archive.resume_position(id, self.state.nodes.format()),
-            _ => archive.restored(id),
+        let before = self.import.before;
+        let end = before.checked_add(all.len() as u64);
+        self.import.before = end.ok_or_else(|| Invalid::Import("before is too large".into()))?;
+        let checked = (before..self.import.before)
+            .zip(all)
+            .map(|(position, one)| {
+                let checked = check::message(one, self.service.domain());
+                checked.map_err(|why| Invalid::Import(format!("message {}: {why}", position + 1)))
+            });
+        let restoration = Restoration {
+            source: self.import.id,
+            before,
+            messages: checked.collect::<Result<_, _>>()?,
+            history: self.service.history_length(),
         };
-        let checked = (before + 1..).zip(all).map(|(number, message)| {
-            let checked = check::message(message, self.service.domain());
-            checked.map_err(|why| Invalid::Import(format!("message {number}: {why}")))
-        });
-        let messages: Vec<Restored> = checked.collect::<Result<_, _>>()?;
-        let fate = |(number, message): (u64, &Restored)| match number <= known {
-            true => Fate::Same,
-            // A dry run has not created the accounts and rooms.
-            false if self.caller.is_trying() || self.has_reader(message) => Fate::New,
-            false => Fate::Skipped,
+        match self.caller.is_trying() {
+            true => self.compare_messages(restoration).await,
+            false => self.store_messages(restoration).await,
+        }
+    }
+
+    async fn store_messages(&self, restoration: Restoration) -> Result<Fates, ServiceError> {
+        let (archive, format) = (&self.state.messages, self.state.nodes.format());
+        let exists = |owner: &ArchiveOwner| self.mark_of(owner).is_some();
+        let plan = archive.plan_restore(&restoration, self.service.domain(), format, exists)?;
+        let planned = restoration.messages.iter().zip(&plan.owners);
+        let fate = |(position, (message, new)): (u64, (&Restored, &Vec<ArchiveOwner>))| {
+            let fate = if !new.is_empty() {
+                Fate::New
+            } else if position < plan.known && !self.marks(message, position, false).is_empty() {
+                Fate::Same
+            } else {
+                Fate::Skipped(None)
+            };
+            (String::new(), fate)
         };
-        let fates = (before + 1..).zip(&messages).map(fate);
-        let fates = fates.map(|fate| (String::new(), fate)).collect();
-        self.import.before += count;
-        if before + count > known && !self.caller.is_trying() {
-            let restore = Command::Messages(Messages::Restore(Restoration {
-                source: self.import.id,
-                before,
-                messages,
-                history: self.service.history_length(),
-            }));
+        let positions = restoration.before..self.import.before;
+        let fates = positions.zip(planned).map(fate).collect();
+        if plan.changes_state {
+            let restore = Command::Messages(Messages::Restore(restoration));
             match self.service.act_within(self.caller, restore).await? {
                 Reply::Count(_) => {}
                 other => {
@@ -50,22 +67,65 @@ impl Run<'_> {
         Ok(fates)
     }
 
-    /// Whether an account or a room exists for which the archive keeps this message.
-    fn has_reader(&self, restored: &Restored) -> bool {
-        let message = &restored.message;
-        if restored.said.is_some() {
-            let to = &message.to.bare;
-            let room = Domain::parse(to.domain()).ok().zip(to.localpart());
-            let room = room.and_then(|(service, name)| self.state.rooms.get(&service, &name));
-            return room.is_some() && message.from.resource.is_some();
+    /// What an import would add, and whether the archive still has what earlier runs stored.
+    async fn compare_messages(&self, restoration: Restoration) -> Result<Fates, ServiceError> {
+        let format = self.state.nodes.format();
+        let known = self.state.messages.resume_position(&self.import.id, format);
+        let cutoff = self.service.archive_cutoff(Timestamp::now());
+        let (mut fates, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
+        let positions = restoration.before..self.import.before;
+        for (position, restored) in positions.zip(restoration.messages) {
+            // A dry run has not created the accounts and rooms, so it cannot tell what it would skip.
+            if position >= known || !self.marks(&restored, position, true).is_empty() {
+                fates.push((String::new(), Fate::New));
+                continue;
+            }
+            let marks = self.marks(&restored, position, false);
+            if marks.is_empty() {
+                fates.push((String::new(), Fate::Skipped(None)));
+                continue;
+            }
+            let Restored { at, message, .. } = restored;
+            let name = format!("{} to {} at {}", message.from, message.to, at.to_stamp());
+            let if_absent = match at < cutoff {
+                true => Fate::Expired,
+                false => Fate::Different,
+            };
+            unverified.push((name, if_absent));
+            let is_listed = !message.handling.is_transient;
+            let marks = marks.into_iter().map(|mark| is_listed.then_some(mark));
+            let marks = marks.collect();
+            expected.push(Expected { at, message, marks });
         }
-        let has_account = |jid: &Jid| {
-            let name = jid.bare.local_user(self.service.domain());
-            name.is_some_and(|name| self.state.users.get(&name).is_some())
-        };
-        match message.handling.is_transient {
-            true => restored.waits && has_account(&message.to),
-            false => has_account(&message.from) || has_account(&message.to),
+        let state = Arc::clone(&self.state);
+        let stored = self.service.verify_archived(state, expected).await?;
+        for ((name, if_absent), is_stored) in unverified.into_iter().zip(stored) {
+            fates.push((name, if is_stored { Fate::Same } else { if_absent }));
+        }
+        Ok(fates)
+    }
+
+    /// The marks of the existing owners for whom an earlier run skipped the message, or did not.
+    fn marks(&self, message: &Restored, position: u64, was_skipped: bool) -> Vec<Mark> {
+        let skipped = &self.state.messages.skipped;
+        let owners = message.owners(self.service.domain()).into_iter();
+        owners
+            .filter(|owner| skipped.contains(owner, position) == was_skipped)
+            .filter_map(|owner| self.mark_of(&owner))
+            .collect()
+    }
+
+    /// The mark of the owner's archive, if the account or room exists.
+    fn mark_of(&self, owner: &ArchiveOwner) -> Option<Mark> {
+        match owner {
+            ArchiveOwner::User(name) => {
+                self.state.users.get(name)?;
+                Some(self.state.messages.archives.mark(name, None))
+            }
+            ArchiveOwner::Room(address) => {
+                let room = self.state.rooms.get(&address.service, &address.room)?;
+                Some(room_mark(&address.jid(), room.since, None))
+            }
         }
     }
 }

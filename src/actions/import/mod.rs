@@ -12,6 +12,7 @@ mod messages;
 mod nodes;
 mod people;
 mod places;
+mod room_groups;
 mod tally;
 
 use std::sync::Arc;
@@ -141,14 +142,14 @@ impl Service {
             Line::Roster(_) => run.rosters(only!(lines, Roster)).await?,
             Line::Group(_) => run.groups(only!(lines, Group)).await?,
             Line::Service(_) => run.services(only!(lines, Service)).await?,
-            Line::Room(_) => run.rooms(only!(lines, Room)).await?,
+            Line::Room(_) => run.rooms(only!(lines, Room), done).await?,
             Line::RoomVcard(_) => run.room_vcards(only!(lines, RoomVcard)).await?,
             Line::Retired(_) => run.retired(only!(lines, Retired)).await?,
             Line::Property(_) => run.properties(only!(lines, Property)).await?,
             Line::Message(_) => run.messages(only!(lines, Message).collect()).await?,
             Line::Directory(_) => run.directory(only!(lines, Directory)).await?,
             Line::AccountExtras(_) => run.account_extras(only!(lines, AccountExtras)).await?,
-            Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing)).await?,
+            Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
             Line::Begin(_) | Line::End(_) => Vec::new(),
         };
         done.add(kind, fates);
@@ -176,10 +177,15 @@ impl Service {
         let text = AuditText::with(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
         self.act(caller, text, begin).await?;
-        Ok(Done {
-            messages: state
+        // A comparison needs all messages, and so does a run that may add skipped ones.
+        let resume_at = match caller.is_trying() || !state.messages.skipped.is_empty() {
+            true => 0,
+            false => state
                 .messages
                 .resume_position(&import.id, state.nodes.format()),
+        };
+        Ok(Done {
+            messages: resume_at,
             archive_days: self.config().xmpp.archive_days,
             ..Done::default()
         })

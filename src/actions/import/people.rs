@@ -167,6 +167,9 @@ impl Run<'_> {
         let (mut fates, mut others) = (Vec::new(), Vec::new());
         for one in all {
             let fate = match check::username(&one.username) {
+                Ok(user) if !self.caller.is_trying() && self.state.users.get(&user).is_none() => {
+                    Fate::Skipped(None)
+                }
                 Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => Fate::Same,
                 Ok(user) => {
                     others.push(Seen { user, at: one.at });

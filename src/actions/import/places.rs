@@ -5,14 +5,13 @@ use std::collections::HashMap;
 use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::groups::{Command as Groups, Definition as GroupDefinition, Group as Stored};
 use crate::state::properties::Command as Properties;
-use crate::state::rooms::{
-    AffiliationEntry, Command as Rooms, Definition, Room as StoredRoom, UserOrGroup,
-};
+use crate::state::rooms::{Command as Rooms, Definition, Room as StoredRoom, UserOrGroup};
 use crate::state::services::Command as Services;
 use crate::state::{Command, groups};
 
 use super::line::{ChatService, Group, Property, Room, RoomName, RoomVcard};
-use super::{Fate, Fates, Run, ServiceError, check};
+use super::room_groups::AFFILIATIONS;
+use super::{Done, Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 
 impl Run<'_> {
@@ -56,16 +55,24 @@ impl Run<'_> {
     pub(super) async fn rooms(
         &mut self,
         all: impl Iterator<Item = Box<Room>>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
+        let mut completions = Vec::new();
         let (mut fates, mut definitions, mut places) = (Vec::new(), Vec::new(), Vec::new());
         for room in all {
             let name = shown(&room.name);
             let fate = match check::room(*room, self.service.domain()) {
                 Ok(mut definition) => {
-                    self.leave_out_groups(&mut definition);
-                    let address = &definition.address;
-                    let old = self.state.rooms.get(&address.service, &address.room);
+                    done.add(AFFILIATIONS, self.skip_missing_groups(&mut definition));
+                    let old = self.stored_room(&definition);
                     let fate = self.fate(old.map(|old| is_same_room(old, &definition)));
+                    if let (Fate::Different, Some(old)) = (&fate, old) {
+                        let commands = self.add_group_affiliations(old, &definition);
+                        if !commands.is_empty() {
+                            completions.push((name, definition, commands));
+                            continue;
+                        }
+                    }
                     if matches!(fate, Fate::New | Fate::Replaced) {
                         places.push(fates.len());
                         definitions.push(definition);
@@ -75,6 +82,15 @@ impl Run<'_> {
                 Err(why) => Fate::Refused(why.to_string()),
             };
             fates.push((name, fate));
+        }
+        for (name, definition, commands) in completions {
+            done.add(AFFILIATIONS, self.apply_completion(&name, commands).await?);
+            self.state = self.service.read_for(self.caller).await?;
+            let old = self.stored_room(&definition);
+            fates.push((
+                name,
+                self.fate(old.map(|old| is_same_room(old, &definition))),
+            ));
         }
         if definitions.is_empty() {
             return Ok(fates);
@@ -87,28 +103,6 @@ impl Run<'_> {
             }
         }
         Ok(fates)
-    }
-
-    /// A room comes without groups that are not here, since the import may have left them out.
-    fn leave_out_groups(&self, room: &mut Definition) {
-        if self.caller.is_trying() {
-            return; // the groups of this import are not here yet
-        }
-        room.affiliations.retain(|one| match &one.name {
-            UserOrGroup::Group(name) => self.state.groups.get(name).is_some(),
-            _ => true,
-        });
-        let mut ranks = room.affiliations.iter().map(|one| one.affiliation);
-        if ranks.any(|rank| rank == Affiliation::Owner) {
-            return;
-        }
-        let admin = self.state.properties.admins(self.service.domain()).next();
-        room.affiliations
-            .extend(admin.map(|admin| AffiliationEntry {
-                affiliation: Affiliation::Owner,
-                name: UserOrGroup::Jid(admin.into()),
-                once: false,
-            }));
     }
 
     pub(super) async fn room_vcards(

@@ -22,8 +22,11 @@ pub enum Fate {
     Different,
     /// It cannot be here. The text says why.
     Refused(String),
-    /// It was not stored because nobody here could read it. This is not an error.
-    Skipped,
+    /// It was not stored because its account, group or room is missing. This is not an error, and a
+    /// later run adds it. The report names it if there is a reason to show.
+    Skipped(Option<String>),
+    /// It was imported, and the archive's retention has removed it since.
+    Expired,
 }
 
 /// What became of all things of one kind.
@@ -36,11 +39,12 @@ pub struct Tally {
     pub replaced: u64,
     pub different: u64,
     pub refused: u64,
-    /// Messages whose accounts or room do not exist.
+    /// Those whose account, group or room does not exist.
     pub skipped: u64,
+    pub expired: u64,
     /// The names of those that differ.
     pub differing: Vec<String>,
-    /// The names of those that were refused, each with the reason.
+    /// The names of those that were refused or skipped, each with the reason.
     pub reasons: Vec<(String, String)>,
 }
 
@@ -50,7 +54,7 @@ pub struct Tally {
 #[schemars(rename = "ImportResult")]
 pub struct Done {
     pub kinds: BTreeMap<String, Tally>,
-    /// How many messages of this import are in the archive.
+    /// How many messages, from the first on, the client need not send.
     pub messages: u64,
     /// For how many days the archive keeps messages; 0 for ever.
     pub archive_days: u32,
@@ -60,7 +64,11 @@ impl Tally {
     fn add(&mut self, name: String, fate: Fate) {
         match fate {
             Fate::New => self.new += 1,
-            Fate::Skipped => self.skipped += 1,
+            Fate::Skipped(why) => {
+                self.skipped += 1;
+                self.reasons.extend(why.map(|why| (name, why)));
+            }
+            Fate::Expired => self.expired += 1,
             Fate::Same => self.same += 1,
             Fate::Replaced => self.replaced += 1,
             Fate::Different => {
@@ -82,14 +90,15 @@ impl Tally {
     }
 
     /// What became of them.
-    pub fn counts(&self) -> [(u64, &'static str); 6] {
+    pub fn counts(&self) -> [(u64, &'static str); 7] {
         [
             (self.new, "new"),
             (self.same, "as before"),
             (self.replaced, "replaced"),
             (self.different, "different here"),
             (self.refused, "refused"),
-            (self.skipped, "skipped (no such account or room)"),
+            (self.skipped, "skipped (no such account, group or room)"),
+            (self.expired, "expired"),
         ]
     }
 
@@ -111,6 +120,7 @@ impl Tally {
         self.different += other.different;
         self.refused += other.refused;
         self.skipped += other.skipped;
+        self.expired += other.expired;
         self.differing.extend(other.differing);
         self.reasons.extend(other.reasons);
         self.differing.truncate(NAMED_MAX);
@@ -120,6 +130,9 @@ impl Tally {
 
 impl Done {
     pub(super) fn add(&mut self, kind: &str, fates: Fates) {
+        if fates.is_empty() {
+            return;
+        }
         let tally = self.kinds.entry(kind.to_owned()).or_default();
         for (name, fate) in fates {
             tally.add(name, fate);

@@ -7,6 +7,7 @@
 #[cfg(test)]
 pub mod arbitrary;
 mod archives;
+mod backfill;
 mod delivery;
 mod erased;
 mod erasure;
@@ -15,6 +16,7 @@ mod message;
 mod metering;
 mod restore;
 mod retraction;
+mod skipped;
 #[cfg(test)]
 mod tests;
 mod times;
@@ -37,6 +39,7 @@ use crate::base::formats::{self, Since};
 use crate::base::jid::{Jid, Localpart};
 
 pub use archives::{Archives, archives_with, author_mark};
+pub use backfill::{Backfill, Segment};
 pub use erased::Erased;
 pub use erasure::{ERASED_MAX, Erasure, Place};
 pub use groupchat::room_mark;
@@ -45,6 +48,7 @@ pub use restore::{Restoration, Restored};
 pub use retraction::{
     ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
 };
+pub use skipped::ArchiveOwner;
 pub use times::{JUMP, Times};
 
 /// How many messages can wait for one user.
@@ -97,6 +101,8 @@ pub struct Messages {
     /// since.
     unread: OrdMap<Localpart, u64>,
     restored: Option<restore::Progress>,
+    pub skipped: skipped::Skipped,
+    pub backfill: Backfill,
     /// For the daily quota.
     sent: OrdMap<Localpart, DailyUsage>,
 }
@@ -134,6 +140,8 @@ enum Record {
     /// A page of [`Messages::retracted`].
     #[serde(serialize_with = "Since::<3>::variant")]
     Retracted((u64, erased::Page)),
+    #[serde(serialize_with = "Since::<3>::variant")]
+    Import(restore::Record),
 }
 
 impl Messages {
@@ -170,6 +178,7 @@ impl Messages {
         }
         self.purged = purged;
         self.times.forget(purged + 1);
+        self.backfill.forget_before(purged + 1);
         self.erased.forget_before(purged + 1);
         self.retracted.forget_before(purged + 1);
         let is_old = |messages: &Vector<u64>| messages.front().is_some_and(|id| *id <= purged);
@@ -266,6 +275,7 @@ impl Messages {
         self.last += 1;
         let at = match cx.format {
             1 => self.times.next_in_order(cx.at),
+            _ if self.backfill.contains(self.last) => cx.at,
             _ => self.times.next(self.last, cx.at),
         };
         let archived = Archived {
@@ -426,6 +436,7 @@ impl Collection for Messages {
         let retracted = self.retracted.pages();
         let retracted = retracted.map(|(number, page)| Record::Retracted((number, page.clone())));
         let records = records.chain(retracted);
+        let records = records.chain(self.import_records().map(Record::Import));
         Box::new(records.map(|record| encoding::record(&record)))
     }
 
@@ -457,6 +468,7 @@ impl Collection for Messages {
                 self.unread.insert(username, count);
             }
             Record::Sent((username, usage)) => drop(self.sent.insert(username, usage)),
+            Record::Import(record) => self.load_import_record(record),
             Record::Archive(username, number) => self.archives.restore(username, number),
             Record::Retracted((number, page)) => self.retracted.restore(number, page),
             Record::Erased((number, page)) => self.erased.restore(number, page),

@@ -1,16 +1,19 @@
-//! Messages that another server has had: they come into the archive with their old times, and some
+//! Imports messages of another server: they enter the archive with their original times, and some
 //! still wait for their recipients.
 //!
-//! The archive is in the order of its times. So they come sorted, and before all others.
+//! They arrive sorted by time. Those whose account or room is missing are added by a later run (see
+//! `skipped`), and are then older than the end of the archive (see `backfill`).
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::backfill::Summary;
 use super::groupchat::{address, marks};
+use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{Message, Messages, TOGETHER_MAX, WAITING_MAX};
 use crate::base::clock::Timestamp;
-use crate::base::jid::{Jid, Localpart};
+use crate::base::jid::{Domain, Jid, Localpart};
 use crate::state::audit::ImportId;
 use crate::state::rooms::GroupchatMessage;
 use crate::state::{Context, Effect, Facts, Mark, Output, Question, Refusal, Reply};
@@ -41,7 +44,41 @@ pub struct Restored {
 /// Messages of which other server are in the archive, and how many.
 pub type Progress = (ImportId, u64);
 
+/// The snapshot records about an import, besides its [`Progress`].
+#[derive(Serialize, Deserialize)]
+pub(super) enum Record {
+    Gap(OwnerKey, Gap),
+    Backfill(Summary),
+    BackfilledRange(u64, u64),
+}
+
+/// What a [`Restoration`] will do.
+pub struct RestorePlan {
+    /// How many messages earlier commands have handled.
+    pub known: u64,
+    /// For each message, the archives that get it now.
+    pub owners: Vec<Vec<ArchiveOwner>>,
+    pub changes_state: bool,
+    position: u64,
+    skipped: Skipped,
+}
+
 impl Restored {
+    /// The local accounts, or the room, that keep this message if they exist.
+    pub fn owners(&self, domain: &Domain) -> Vec<ArchiveOwner> {
+        let Message { from, to, .. } = &self.message;
+        if self.said.is_some() {
+            let room = address(to).filter(|_| from.resource.is_some());
+            return room.map(ArchiveOwner::Room).into_iter().collect();
+        }
+        let is_listed = !self.message.handling.is_transient;
+        let sender = (is_listed && from.bare != to.bare).then_some(from);
+        let recipient = (is_listed || self.waits).then_some(to);
+        let people = sender.into_iter().chain(recipient);
+        let users = people.filter_map(|jid| jid.bare.local_user(domain));
+        users.map(ArchiveOwner::User).collect()
+    }
+
     /// Its sender and its recipient, as far as they can have accounts here.
     fn users(&self) -> impl Iterator<Item = Localpart> {
         let people = [&self.message.from, &self.message.to];
@@ -66,14 +103,14 @@ pub(super) fn questions(restoration: &Restoration) -> Vec<Question> {
 }
 
 impl Messages {
-    /// How many messages of this server are in the archive.
-    pub fn restored(&self, source: &ImportId) -> u64 {
+    /// How many messages of this import were stored or skipped.
+    fn restored(&self, source: &ImportId) -> u64 {
         let own = self.restored.filter(|(known, _)| known == source);
         own.map_or(0, |(_, count)| count)
     }
 
-    /// How many messages a new run of this import skips. If earlier runs stored nothing, because
-    /// the accounts were missing, it starts over.
+    /// The position from which a new run of this import sends messages for the first time. If earlier
+    /// runs stored nothing, it starts over.
     pub fn resume_position(&self, source: &ImportId, format: u8) -> u64 {
         match format >= 3 && self.last == 0 {
             true => 0,
@@ -86,69 +123,109 @@ impl Messages {
         self.last == 0 || self.restored.is_some_and(|(known, _)| known == *source)
     }
 
-    /// Those that are there already are left out, so a repetition does no harm. The answer is how
-    /// many are there now.
+    /// Decides which messages to store for whom. `exists` tells whether an account or room exists.
+    ///
+    /// # Errors
+    /// The archive has other messages, or earlier messages of this import were not sent.
+    pub fn plan_restore(
+        &self,
+        restoration: &Restoration,
+        domain: &Domain,
+        format: u8,
+        exists: impl Fn(&ArchiveOwner) -> bool,
+    ) -> Result<RestorePlan, Refusal> {
+        let (source, before) = (&restoration.source, restoration.before);
+        if !self.can_restore(source) {
+            return Err(Refusal::ArchiveInUse);
+        }
+        if restoration.messages.len() > TOGETHER_MAX {
+            return Err(Refusal::TooMany("messages in one command".into()));
+        }
+        let known = match before {
+            0 => self.resume_position(source, format),
+            _ => self.restored(source),
+        };
+        if before > known {
+            return Err(Refusal::MessagesMissing);
+        }
+        let mut skipped = match known {
+            0 => Skipped::default(),
+            _ => self.skipped.clone(),
+        };
+        let mut all = Vec::new();
+        for (position, restored) in (before..).zip(&restoration.messages) {
+            let mut owners = restored.owners(domain);
+            owners.retain(|owner| match (format >= 3, position >= known) {
+                (true, true) => skipped.admit_new(owner, position, exists(owner)),
+                (true, false) => skipped.admit_again(owner, position, exists(owner)),
+                (false, is_new) => is_new && exists(owner),
+            });
+            all.push(owners);
+        }
+        if skipped.gaps.len() > GAPS_MAX {
+            let what = "missing accounts and rooms in the messages of an import";
+            return Err(Refusal::TooMany(what.into()));
+        }
+        let position = known.max(before + all.len() as u64);
+        Ok(RestorePlan {
+            known,
+            owners: all,
+            changes_state: position > known || !skipped.gaps.ptr_eq(&self.skipped.gaps),
+            position,
+            skipped,
+        })
+    }
+
+    /// Repeating a command stores nothing twice. The reply is the position that the import has reached.
     pub(super) fn restore(
         &mut self,
         cx: &Context,
         restoration: Restoration,
         facts: &Facts,
     ) -> Result<Output, Refusal> {
-        let Restoration {
-            source,
-            before,
-            messages,
-            history,
-        } = restoration;
-        if !self.can_restore(&source) {
-            return Err(Refusal::ArchiveInUse);
-        }
-        if messages.len() > TOGETHER_MAX {
-            return Err(Refusal::TooMany("messages in one command".into()));
-        }
-        let known = match before {
-            0 => self.resume_position(&source, cx.format),
-            _ => self.restored(&source),
+        let exists = |owner: &ArchiveOwner| match owner {
+            ArchiveOwner::User(name) => facts.user(name).is_some(),
+            ArchiveOwner::Room(address) => facts.room(address).is_some(),
         };
-        let again = known
-            .checked_sub(before)
-            .ok_or(Refusal::MessagesMissing)?
-            .min(messages.len() as u64);
-        let new = known + messages.len() as u64 - again;
+        let plan = self.plan_restore(&restoration, &cx.domain, cx.format, exists)?;
+        let history = restoration.history;
         let mut output = Output::default();
-        let skipped = usize::try_from(again).unwrap_or(usize::MAX);
-        for restored in messages.into_iter().skip(skipped) {
+        for (restored, owners) in restoration.messages.into_iter().zip(&plan.owners) {
+            if owners.is_empty() {
+                continue;
+            }
             output.append(match restored.said.clone() {
-                Some((speaker, text)) => {
-                    self.restore_room(cx, restored, (speaker, text), history, facts)
-                }
-                None => self.restore_user(cx, restored, facts),
+                Some(said) => self.restore_room(cx, restored, said, history, facts),
+                None => self.restore_user(cx, restored, owners),
             });
         }
-        self.restored = Some((source, new));
-        output.reply = Some(Reply::Count(new));
+        self.skipped = plan.skipped;
+        self.restored = Some((restoration.source, plan.position));
+        output.reply = Some(Reply::Count(plan.position));
         Ok(output)
     }
 
-    /// Only those who have an account find it. Others will have their names one day.
-    fn restore_user(&mut self, cx: &Context, restored: Restored, facts: &Facts) -> Output {
+    /// Only `owners` find the message. The other party may get a copy from another run.
+    fn restore_user(
+        &mut self,
+        cx: &Context,
+        restored: Restored,
+        owners: &[ArchiveOwner],
+    ) -> Output {
         let Restored {
             at, message, waits, ..
         } = restored;
         let id = self.last + 1;
-        let has_account = |user: &Localpart| facts.user(user).is_some();
+        let is_owner = |user: &Localpart| owners.contains(&ArchiveOwner::User(user.clone()));
         let marks = match message.handling.is_transient {
             true => Vec::new(),
             false => {
                 let archives = &mut self.archives;
-                archives.marks_for(&cx.domain, id, &message, has_account)
+                archives.marks_for(&cx.domain, id, &message, is_owner)
             }
         };
         let recipient = message.to.bare.local_user(&cx.domain);
-        let recipient = recipient.filter(|user| waits && has_account(user));
-        if marks.is_empty() && recipient.is_none() {
-            return Output::default();
-        }
+        let recipient = recipient.filter(|user| waits && is_owner(user));
         if let Some(user) = recipient {
             let waiting = self.waiting.entry(user).or_default();
             waiting.push_back(id);
@@ -205,7 +282,14 @@ impl Messages {
         publisher: Option<Jid>,
         marks: Vec<Mark>,
     ) -> (u64, Output) {
-        self.times.vouch(at);
+        let backfilled = match cx.format >= 3 {
+            true => self.backfill.place(self.last + 1, at, self.times.last),
+            false => None,
+        };
+        if backfilled.is_none() {
+            self.times.vouch(at);
+        }
+        let at = backfilled.unwrap_or(at);
         let cx = Context { at, ..cx.clone() };
         let (id, _, put) = self.archive(&cx, message, publisher, marks);
         let output = Output {
@@ -213,5 +297,27 @@ impl Messages {
             ..Output::default()
         };
         (id, output)
+    }
+
+    pub(super) fn import_records(&self) -> impl Iterator<Item = Record> {
+        let gaps = self.skipped.gaps.iter();
+        let gaps = gaps.map(|(owner, gap)| Record::Gap(*owner, *gap));
+        let summary = Some(self.backfill.summary.clone());
+        let summary = summary.filter(|summary| *summary != Summary::default());
+        let ranges = self.backfill.ranges.iter();
+        let ranges = ranges.map(|(start, end)| Record::BackfilledRange(*start, *end));
+        gaps.chain(summary.map(Record::Backfill)).chain(ranges)
+    }
+
+    pub(super) fn load_import_record(&mut self, record: Record) {
+        match record {
+            Record::Gap(owner, gap) => {
+                self.skipped.gaps.insert(owner, gap);
+            }
+            Record::Backfill(summary) => self.backfill.summary = summary,
+            Record::BackfilledRange(start, end) => {
+                self.backfill.ranges.insert(start, end);
+            }
+        }
     }
 }

@@ -252,7 +252,16 @@ impl Collection for Rooms {
                 keep,
             } => {
                 if let Some(mut room) = self.copy(&address) {
+                    // From format 3 on it can be older than the history, which stays sorted.
+                    let times = room.history.iter().rev().map(|other| other.at);
+                    let count = times
+                        .take_while(|at| cx.format >= 3 && *at > message.at)
+                        .count();
+                    let newer = room.history.split_off(room.history.len() - count);
                     remember(&mut room, Some(&message), keep);
+                    for other in &newer {
+                        remember(&mut room, Some(other), keep);
+                    }
                     self.insert(&address, room);
                 }
                 Output::default()
