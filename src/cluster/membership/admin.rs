@@ -398,14 +398,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
 
     /// The silent voters, without `id`, if the others are no majority.
     fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
-        let (me, now) = (self.group.me(), self.group.now());
-        let answers = |voter: &NodeId| {
-            *voter == me
-                || self
-                    .heartbeats
-                    .of(*voter)
-                    .is_some_and(|heartbeat| now.saturating_sub(heartbeat.at) <= WELL)
-        };
+        let answers = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
         let voters = self
             .group
             .members()
@@ -420,26 +413,75 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
     }
 
+    /// Whether the node's last heartbeat is recent.
+    fn is_responsive(&self, id: NodeId) -> bool {
+        let heartbeat = self.heartbeats.of(id);
+        heartbeat.is_some_and(|last| self.group.now().saturating_sub(last.at) <= WELL)
+    }
+
+    /// Whether the node has missed its heartbeats. A new leader cannot tell yet.
+    fn is_silent(&self, id: NodeId) -> bool {
+        let (term, now) = (self.group.raft_status().term, self.group.now());
+        let has_listened = now.saturating_sub(self.heartbeats.leads_since(term, now)) > WELL;
+        has_listened && !self.is_responsive(id)
+    }
+
+    /// The other voter with the longest log, among those that are not silent.
+    fn successor(&self) -> Result<NodeId, AdminError> {
+        let best = self.group.most_up_to_date();
+        let best = best.ok_or_else(|| refused("there is no other voter to take over"))?;
+        if !self.is_silent(best) {
+            return Ok(best);
+        }
+        let voters = self.group.members().into_iter().filter(|one| one.voter);
+        voters
+            .map(|voter| voter.id)
+            .filter(|id| *id != self.group.me() && self.is_responsive(*id))
+            .max_by_key(|id| self.heartbeats.of(*id).map(|last| last.applied))
+            .ok_or_else(|| not_now("cannot transfer leadership: no other voter is responding"))
+    }
+
+    /// Waits for the node's next heartbeat, which proves that it has not died since the last one.
+    async fn confirm_alive(&self, id: NodeId) -> Result<(), AdminError> {
+        let asked = self.group.now();
+        let next_heartbeat = async {
+            while self.heartbeats.of(id).is_none_or(|last| last.at < asked) {
+                self.group.backoff().await;
+            }
+        };
+        if self.is_silent(id) || self.group.within(WELL, next_heartbeat).await.is_none() {
+            return Err(not_now(format!(
+                "cannot transfer leadership to node {id}: it is not responding"
+            )));
+        }
+        Ok(())
+    }
+
     /// Transfers leadership to this voter, or to the one with the longest log, and waits for it.
     ///
     /// # Errors
-    /// There is no such voter, or the transfer failed.
+    /// There is no such voter, it is not responding, or the transfer failed.
     pub async fn transfer_leadership(&self, to: Option<NodeId>) -> Result<NodeId, AdminError> {
-        let me = self.group.me();
-        let to = to
-            .or_else(|| self.group.most_up_to_date())
-            .ok_or_else(|| refused("there is no other voter to take over"))?;
-        if to == me {
-            return Ok(me);
+        let Some(to) = to else {
+            return self.transfer_to(self.successor()?).await;
+        };
+        if to == self.group.me() {
+            return Ok(to);
         }
-        if !self
-            .group
-            .members()
-            .iter()
-            .any(|member| member.id == to && member.voter)
-        {
+        let is_voter = |member: &GroupMember| member.id == to && member.voter;
+        if !self.group.members().iter().any(is_voter) {
             return Err(refused(format!("node {to} is not a voter")));
         }
+        self.confirm_alive(to).await?;
+        self.transfer_to(to).await
+    }
+
+    /// Transfers leadership to another voter that is known to be alive. Writes pause until it leads,
+    /// or until the transfer times out.
+    ///
+    /// # Errors
+    /// The transfer failed.
+    pub async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
         self.group.transfer(to).await.map_err(not_now)?;
         let leader = self
             .group

@@ -287,7 +287,7 @@ impl<G: RaftMember> Reconciler<G> {
     async fn transfer(&self, id: NodeId) -> Result<(), String> {
         tracing::info!(to = id, "transferring leadership to the senior node");
         self.admin
-            .transfer_leadership(Some(id))
+            .transfer_to(id)
             .await
             .map(drop)
             .map_err(|error| error.to_string())
