@@ -2,18 +2,25 @@
 //!
 //! age is a format of its own, so that its tools can open a backup without Hearth.
 
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::fs;
+use std::io::{self, BufReader, Read, Write};
 use std::path::Path;
 
+use age::armor::ArmoredReader;
 use age::stream::StreamWriter;
 use age::x25519::Recipient;
 use age::{DecryptError, Decryptor, Encryptor, IdentityFile};
 
 use crate::cli::{Failure, Status, refusal};
 
-/// What every encrypted file begins with.
-const MAGIC: &[u8] = b"age-encryption.org/";
+/// The start of an age file, binary and in ASCII armour.
+const MAGIC: [&[u8]; 2] = [
+    b"age-encryption.org/",
+    b"-----BEGIN AGE ENCRYPTED FILE-----",
+];
+/// The start of a post-quantum recipient and of its identity.
+const PQ_RECIPIENT: &str = "age1pq1";
+const PQ_IDENTITY: &str = "AGE-SECRET-KEY-PQ-1";
 
 /// What is written here is encrypted, if it has recipients.
 pub enum Output<W: Write> {
@@ -27,10 +34,35 @@ pub enum Output<W: Write> {
 /// One of them is no such key.
 pub fn recipients(keys: &[String]) -> Result<Vec<Recipient>, Failure> {
     let read = |key: &String| {
-        let text = format!("{key} is no recipient: age-keygen shows one that begins with age1");
-        key.parse().map_err(|_| refusal(Status::Usage, text))
+        key.parse()
+            .map_err(|_| refusal(Status::Usage, unusable(key)))
     };
     keys.iter().map(read).collect()
+}
+
+/// Why a key cannot be a recipient.
+fn unusable(key: &str) -> String {
+    let unsupported = |kind| {
+        format!(
+            "{kind} recipients are not supported; use an X25519 key from age-keygen, \
+             or pipe `hearth backup -` into age"
+        )
+    };
+    // Bech32 data has no "1", so a second one ends the name of a plugin.
+    let names_plugin = key
+        .strip_prefix("age1")
+        .is_some_and(|rest| rest.contains('1'));
+    if key.starts_with(PQ_RECIPIENT) {
+        unsupported("post-quantum (age1pq1)")
+    } else if key.starts_with("ssh-") {
+        unsupported("SSH")
+    } else if names_plugin {
+        unsupported("plugin")
+    } else if key.starts_with("AGE-SECRET-KEY-") {
+        "--recipient got a secret key; `age-keygen -y` shows its public key".to_owned()
+    } else {
+        format!("{key} is not a valid age recipient; `age-keygen -y` shows the one of a key file")
+    }
 }
 
 impl<W: Write> Output<W> {
@@ -78,20 +110,28 @@ impl<W: Write> Write for Output<W> {
 /// # Errors
 /// There is no key for it, or it cannot be read.
 pub fn opened(
-    input: impl Read + 'static,
+    mut input: impl Read + 'static,
     identity: Option<&Path>,
 ) -> Result<Box<dyn Read>, Failure> {
-    let mut input = BufReader::new(input);
-    if !input.fill_buf()?.starts_with(MAGIC) {
+    // A pipe can deliver the first bytes in several reads.
+    let mut start = Vec::new();
+    input.by_ref().take(64).read_to_end(&mut start)?;
+    let is_encrypted = MAGIC.iter().any(|magic| start.starts_with(magic));
+    let input = BufReader::new(io::Cursor::new(start).chain(input));
+    if !is_encrypted {
         return Ok(Box::new(input));
     }
     let file = identity
         .ok_or("the backup is encrypted; name the file with its secret key with --identity")?;
     let named = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
-    let keys = File::open(file).map_err(|error| named(&error))?;
-    let keys = IdentityFile::from_buffer(BufReader::new(keys)).map_err(|error| named(&error))?;
+    let keys = fs::read_to_string(file).map_err(|error| named(&error))?;
+    if keys.lines().any(|line| line.starts_with(PQ_IDENTITY)) {
+        let advice = "post-quantum keys are not supported; decrypt the backup with age first";
+        return Err(named(&advice).into());
+    }
+    let keys = IdentityFile::from_buffer(keys.as_bytes()).map_err(|error| named(&error))?;
     let keys = keys.into_identities().map_err(|error| named(&error))?;
-    let decrypted = Decryptor::new_buffered(input)
+    let decrypted = Decryptor::new_buffered(ArmoredReader::new(input))
         .and_then(|input| input.decrypt(keys.iter().map(|key| &**key as &dyn age::Identity)));
     match decrypted {
         Ok(input) => Ok(Box::new(Decrypted(input))),
