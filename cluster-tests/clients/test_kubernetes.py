@@ -6,6 +6,7 @@ import os
 import pathlib
 import subprocess
 import sys
+import tomllib
 import types
 import typing
 
@@ -105,3 +106,19 @@ def test_the_disruption_budget_keeps_a_quorum_at_any_replica_count():
         # At most five nodes vote, and all evicted pods may be voters.
         voters = min(replicas, 5)
         assert voters > voters - budget["maxUnavailable"] > voters // 2
+
+
+def test_the_image_is_pinned_to_this_version():
+    (image,) = yaml.safe_load((FOLDER / "kustomization.yaml").read_text())["images"]
+    assert image["newTag"] == tomllib.loads((FOLDER.parents[1] / "Cargo.toml").read_text())["package"]["version"]
+
+
+def test_the_certificate_lines_of_the_configuration_name_the_mounted_secret():
+    text = (FOLDER / "hearth.toml").read_text()
+    xmpp = tomllib.loads(text.replace("# cert =", "cert =").replace("# key =", "key ="))["xmpp"]
+    pod = objects()["StatefulSet", "hearth"]["spec"]["template"]["spec"]
+    (volume,) = (volume for volume in pod["volumes"] if volume.get("secret", {}).get("secretName") == "hearth-tls")
+    (mount,) = (mount for mount in pod["containers"][0]["volumeMounts"] if mount["name"] == volume["name"])
+    assert (xmpp["cert"], xmpp["key"]) == (f"{mount['mountPath']}/tls.crt", f"{mount['mountPath']}/tls.key")
+    assert "subPath" not in mount, "Kubernetes would not update a renewed certificate"
+    assert volume["secret"]["optional"], "the pods must start without the secret"

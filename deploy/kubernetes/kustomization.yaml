@@ -15,8 +15,9 @@ configMapGenerator:
     files: [hearth.toml]
 labels:
   - pairs: {app.kubernetes.io/part-of: hearth}
-# Where your registry has the image that `make image` made.
+# Where your registry has the image that `make image` made. Keep a fixed version: with `latest`, any pod that restarts can pull
+# a newer release.
 images:
   - name: hearth
     newName: hearth
-    newTag: latest
+    newTag: 0.1.0

@@ -81,9 +81,13 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/hearth, readOnly: true}
+            - {name: tls, mountPath: /etc/hearth-tls, readOnly: true}
       volumes:
         - name: config
           configMap: {name: hearth}
+        # The certificate for XMPP clients and uploads; see hearth.toml. The mode is 0440.
+        - name: tls
+          secret: {secretName: hearth-tls, optional: true, defaultMode: 288}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
