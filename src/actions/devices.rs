@@ -152,7 +152,7 @@ fn is_news(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -
         let is_newest = tokens.next().is_some_and(|new| new.number == shown.number);
         is_newest && tokens.next().is_some()
     };
-    let changes = |shown: &Shown| shown.count.is_some() || shown.is_last || ends_others(shown);
+    let changes = |shown: &Shown| shown.is_last || ends_others(shown);
     let is_old = |device: &Device| Timestamp::now().0 - device.last_login.0 > HOUR;
     let is_unknown =
         |session| device.is_none_or(|device: &Device| device.session != session || is_old(device));

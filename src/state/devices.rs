@@ -48,7 +48,7 @@ pub struct Token {
     /// It counts in no other mechanism.
     pub signed: Signed,
     pub ends: Timestamp,
-    /// The highest count that the client has sent with it.
+    /// The highest count that the client has sent with it. Only releases up to format 2 record one.
     pub count: Option<u32>,
 }
 

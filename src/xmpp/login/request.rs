@@ -28,7 +28,6 @@ pub struct Request {
     pub token: Option<Signed>,
     /// The token that it has logged in with.
     pub used: Option<Token>,
-    pub(super) count: Option<u32>,
     /// Whether that token ends with this login.
     pub(super) is_last: bool,
     /// Whether the client can make better keys (XEP-0480).
@@ -53,6 +52,11 @@ impl Request {
         let agent = authenticate.child("user-agent", ns::SASL2);
         let fast = authenticate.child("fast", ns::FAST);
         let token = authenticate.child("request-token", ns::FAST);
+        // The count guards against replays of TLS early data (XEP-0484), which Hearth never accepts.
+        let count = fast.and_then(|fast| fast.attr("count"));
+        if count.is_some_and(|count| count.parse::<u32>().is_err()) {
+            return Err(SaslFailure::MalformedRequest);
+        }
         let mut upgrades = authenticate.children();
         Ok(Self {
             device: agent.map_or(Ok(None), device)?,
@@ -63,10 +67,6 @@ impl Request {
             },
             token: token.and_then(|token| mechanism(token.attr("mechanism")?)),
             used: None,
-            count: match fast.and_then(|fast| fast.attr("count")) {
-                Some(count) => Some(count.parse().map_err(|_| SaslFailure::MalformedRequest)?),
-                None => None,
-            },
             is_last: matches!(
                 fast.and_then(|fast| fast.attr("invalidate")),
                 Some("true" | "1")

@@ -135,12 +135,9 @@ impl Login {
         };
         let shown = Shown {
             number: token.number,
-            count: request.count,
+            count: None,
             is_last: request.is_last,
         };
-        if !token.is_fresh(&shown) {
-            return Err(SaslFailure::NotAuthorized);
-        }
         request.used = Some(token).filter(|_| !shown.is_last);
         if let Some(device) = &mut request.device {
             device.shown = Some(shown);

@@ -92,14 +92,15 @@ fn other_tokens_do_not() {
 }
 
 #[test]
-fn a_login_that_is_sent_again_is_refused() {
+fn the_count_may_repeat_without_early_data() {
     let tokens = [known(1, "right", Signed::Nothing)];
     let counted = |count| {
         let fast = fast().with_attr("count", count);
         show("HT-SHA-256-NONE", "", "right", &tokens, fast)
     };
-    assert!(matches!(counted("4"), Next::Done(..)));
-    assert_eq!(failure(&counted("3")), "not-authorized");
+    for count in ["4", "3", "0"] {
+        assert!(matches!(counted(count), Next::Done(..)), "{count}");
+    }
 }
 
 #[test]
