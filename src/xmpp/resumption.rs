@@ -108,6 +108,17 @@ impl Session {
             return Some(time); // it is just leaving
         }
         let Some(since) = session.detached else {
+            // An eviction passes on what the log has as unacknowledged, so the log must be up to date.
+            let confirmed = self.client.confirmed();
+            if !session.deliveries.confirmed(confirmed).is_empty() {
+                let activity = Activity {
+                    jid: self.jid.clone(),
+                    serial: self.serial,
+                    active: session.active,
+                    confirmed,
+                };
+                service.touch_sessions(vec![activity]).await.ok()?;
+            }
             let detach = service.detach_session(self.jid.clone(), self.serial);
             return detach.await.is_ok().then_some(time);
         };

@@ -1,5 +1,6 @@
 //! Messages between users on their way: to clients, to those that wait, and from one client to others.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Message, Messages, Sent, WAITING_MAX};
@@ -82,13 +83,16 @@ impl Messages {
     }
 
     /// Gives a client that has become available all that waits for its user.
-    pub(super) fn welcome(&mut self, session: Arc<Session>) -> Output {
+    pub(super) fn welcome(&mut self, cx: &Context, session: Arc<Session>) -> Output {
         let user = session.jid.bare.localpart();
         let Some(waiting) = user.and_then(|user| self.waiting.remove(&user)) else {
             return Output::default();
         };
-        let is_there = |message: &u64| !self.erased.contains(*message);
-        give(&[session], waiting.into_iter().filter(is_there).collect())
+        // An eviction queues messages that the user's other detached sessions have been sent too.
+        let sent = session.deliveries.unconfirmed().filter(|_| cx.format >= 3);
+        let sent: BTreeSet<u64> = sent.collect();
+        let is_due = |message: &u64| !self.erased.contains(*message) && !sent.contains(message);
+        give(&[session], waiting.into_iter().filter(is_due).collect())
     }
 
     /// Gives what clients did not get before they went to others of the user, or keeps it.

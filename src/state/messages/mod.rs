@@ -396,7 +396,7 @@ impl Collection for Messages {
                 marks.for_each(|marks| marks.extend(author));
                 return output;
             }
-            Effect::SessionAvailable(session) => return self.welcome(session),
+            Effect::SessionAvailable(session) => return self.welcome(cx, session),
             Effect::SessionsEnded { departures, .. } => return self.keep(cx, departures),
             Effect::MessagesReceived { user, messages } => {
                 self.drop_waiting(&user, |message| messages.contains(&message))

@@ -55,12 +55,13 @@ impl Sessions {
         Ok(output)
     }
 
-    pub(super) fn touch(&mut self, cx: &Context, activity: &Activity) {
+    pub(super) fn touch(&mut self, cx: &Context, activity: &Activity) -> Output {
         let (jid, serial) = (&activity.jid, activity.serial);
         if let Ok((before, _)) = self.change(jid, serial, |session| {
             session.active = session.active.max(activity.active);
         }) {
-            self.confirm(cx, &before, activity.confirmed);
+            return self.confirm(cx, &before, activity.confirmed);
         }
+        Output::default()
     }
 }

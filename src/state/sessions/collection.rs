@@ -172,7 +172,11 @@ impl Sessions {
                 return Ok(self.kick(&username, resource.as_ref()));
             }
             Command::Touch(batch) => {
-                batch.iter().for_each(|activity| self.touch(cx, activity));
+                let mut output = Output::default();
+                for activity in &batch {
+                    output.append(self.touch(cx, activity));
+                }
+                return Ok(output);
             }
             Command::Broadcast(text) => return Ok(self.broadcast(None, text)),
             Command::Announce(Announcement { subject, text }) => {

@@ -186,11 +186,12 @@ impl Sessions {
         Output::with_effect(Effect::MessagesReceived { user, messages })
     }
 
-    /// A client has confirmed messages, so none of its user's other clients has to.
-    pub(super) fn confirm(&mut self, cx: &Context, session: &Session, count: u64) {
+    /// A client has confirmed messages, so none of its user's other clients has to. They can also be in
+    /// the offline queue, if another session that had them was evicted.
+    pub(super) fn confirm(&mut self, cx: &Context, session: &Session, count: u64) -> Output {
         let confirmed = session.deliveries.confirmed(count);
         let Some(user) = session.jid.node().filter(|_| !confirmed.is_empty()) else {
-            return;
+            return Output::default();
         };
         // Also those of a node that is gone: what they leave behind is counted when they end.
         let counts = |one: &&Arc<Session>| cx.format >= 2 || self.is_visible(one);
@@ -205,15 +206,22 @@ impl Sessions {
             }
             self.put(Arc::new(one));
         }
+        let user = session.jid.bare.localpart().filter(|_| cx.format >= 3);
+        user.map_or_else(Output::default, |user| {
+            let messages = confirmed;
+            Output::with_effect(Effect::MessagesReceived { user, messages })
+        })
     }
 
     /// Ends the session of a client that has confirmed so many messages.
     pub(super) fn close(&mut self, cx: &Context, activity: &Activity, reason: EndReason) -> Output {
         let (jid, serial) = (&activity.jid, activity.serial);
+        let mut output = Output::default();
         if let Ok(session) = self.current(jid, serial).cloned() {
-            self.confirm(cx, &session, activity.confirmed);
+            output = self.confirm(cx, &session, activity.confirmed);
         }
         let session = self.current(jid, serial).cloned();
-        self.end(session.into_iter().collect(), reason)
+        output.append(self.end(session.into_iter().collect(), reason));
+        output
     }
 }
