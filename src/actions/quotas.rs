@@ -102,6 +102,16 @@ impl Service {
         ranked.await.map_err(ServiceError::internal)
     }
 
+    /// The context of an entry that would follow `state`, for checks before a proposal.
+    pub(super) fn next_context(&self, state: &State) -> Context {
+        Context {
+            index: state.index + 1,
+            at: Timestamp::now(),
+            domain: self.domain().clone(),
+            format: state.nodes.format(),
+        }
+    }
+
     /// Checks the PEP items that a client writes through a legacy protocol: bookmarks in private
     /// storage, and the photo in a vCard.
     pub(super) fn check_revision(
@@ -111,12 +121,7 @@ impl Service {
         revision: &Revision,
     ) -> Result<(), Refusal> {
         let (jid, quota) = (self.jid(account), Quota::PubSubBytes);
-        let cx = Context {
-            index: state.index + 1,
-            at: Timestamp::now(),
-            domain: self.domain().clone(),
-            format: state.nodes.format(),
-        };
+        let cx = self.next_context(state);
         let before = state.quota_usage(&jid, quota, cx.at);
         let after = state.pubsub.bytes_after(&cx, account, revision);
         limits(state, &jid, &[quota]).check(quota, before, after)

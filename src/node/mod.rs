@@ -285,6 +285,7 @@ fn start_workers(service: &Arc<Service>) {
     crate::actions::files::start_workers(service);
     crate::actions::rooms::start_expiry(service);
     crate::actions::pubsub::start_migration(service);
+    crate::actions::pubsub::vcard4::start_migration(service);
     crate::actions::directory::start_sync(service);
     crate::rest::webhooks::start_delivery(service);
 }

@@ -44,6 +44,8 @@ pub const CLIENT_STATE: &str = "urn:xmpp:csi:0";
 pub const OFFLINE: &str = "msgoffline";
 /// vCards (XEP-0054).
 pub const VCARD: &str = "vcard-temp";
+/// vCard4 (XEP-0292).
+pub const VCARD4: &str = "urn:ietf:params:xml:ns:vcard-4.0";
 /// Private XML storage (XEP-0049).
 pub const PRIVATE: &str = "jabber:iq:private";
 /// Rosters (RFC 6121 §2).

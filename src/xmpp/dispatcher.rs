@@ -129,6 +129,7 @@ impl Server {
                 self.tell_room(&at, event);
             }
             Event::PubSub(notice) => self.tell_node(state, notice, id, later),
+            Event::VcardChanged(user) => self.tell_vcard(state, user, id, later),
             Event::AvatarChanged(user) => self.tell_avatar(state, user),
             Event::Broadcast { subject, text } => self.broadcast(subject.as_deref(), text),
             _ => {}

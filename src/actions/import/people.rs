@@ -19,7 +19,7 @@ use crate::state::vcards::Command as Vcard;
 use super::line::{self, Account, Blocks, Document, Roster};
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
-use crate::actions::pubsub::{BOOKMARK_LIST, is_on};
+use crate::actions::pubsub::{BOOKMARK_LIST, is_on, vcard4};
 
 /// The account that the first start of a cluster makes, and its display name.
 const ADMIN: (&str, &str) = ("admin", "Administrator");
@@ -87,8 +87,19 @@ impl Run<'_> {
         &mut self,
         documents: impl Iterator<Item = Document>,
     ) -> Result<Fates, ServiceError> {
+        let documents: Vec<Document> = documents.collect();
+        let mut items = BTreeMap::new();
+        for document in &documents {
+            if let Ok(user) = Localpart::parse(&document.username)
+                && let Some(item) = self.service.stored_vcard4(&self.state, &user).await?
+            {
+                items.insert(user, item);
+            }
+        }
+        let documents = documents.into_iter();
         let plan = |document: Document| {
             let (username, vcard) = check::vcard(document)?;
+            let item = items.get(&username);
             let old = self.state.vcards.get(&username);
             let name = username.to_string();
             if !is_on(&self.state) {
@@ -105,6 +116,7 @@ impl Run<'_> {
             if shows_one && !(has_photo && self.import.replaces) {
                 Arc::make_mut(&mut split.vcard.revision).changes.clear();
             }
+            vcard4::prune_item(&self.state, item, &mut split);
             let fate = self.fate(is_same_split(old, &split.vcard));
             Ok((name, fate, Command::Vcards(Vcard::Split(split))))
         };

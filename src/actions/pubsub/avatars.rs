@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use super::photo::{self, Photo};
-use super::{change, is_on};
+use super::{change, is_on, shows_avatar, vcard4};
 use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::document::{Element, write_attribute};
-use crate::base::jid::Localpart;
+use crate::base::jid::{BareJid, Localpart};
 use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
 use crate::state::pubsub::{
     AccessModel, Address, Change, Host, Limits, Revision, Setting, Split, digest,
@@ -72,6 +72,24 @@ impl Service {
         Ok(photo::put(stored, photo.as_ref()))
     }
 
+    /// The vCard as another user may see it. The fields and the photo each have an access model.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails.
+    pub async fn vcard_for(
+        &self,
+        state: &State,
+        user: &Localpart,
+        reader: &BareJid,
+    ) -> Result<Option<String>, ServiceError> {
+        let shows_photo = shows_avatar(self.domain(), state, user, reader);
+        if vcard4::shows_legacy(state, self.domain(), user, reader) {
+            return self.vcard(state, user, shows_photo).await;
+        }
+        let photo = self.avatar(state, user).await?.filter(|_| shows_photo);
+        Ok(photo::put(None, photo.as_ref()))
+    }
+
     /// Replaces the vCard of an account; `None` deletes it. The photo in it is published, or no
     /// picture is shown any more.
     ///
@@ -94,8 +112,10 @@ impl Service {
             // It is no error that there is nothing to delete.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
             vcard if is_on(&state) => {
-                let split = self.split_vcard(&state, username, vcard);
-                Vcard::Split(keeping_text(&state, split))
+                let item = self.stored_vcard4(&state, &username).await?;
+                let mut split = keeping_text(&state, self.split_vcard(&state, username, vcard));
+                vcard4::prune_item(&state, item.as_ref(), &mut split);
+                Vcard::Split(split)
             }
             Some(vcard) => Vcard::Set {
                 username,

@@ -14,6 +14,7 @@ pub mod names;
 mod photo;
 mod room_vcards;
 pub mod settings;
+pub mod vcard4;
 
 use std::sync::Arc;
 

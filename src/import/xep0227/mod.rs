@@ -9,7 +9,6 @@ mod nodes;
 mod offline;
 mod own;
 mod second;
-mod vcard4;
 
 use std::collections::HashSet;
 use std::fs::{self, File};

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::nodes::{self, Places};
-use super::{Take, archived, offline, own, vcard4};
+use super::{Take, archived, offline, own};
 use crate::actions::export::JSON;
 use crate::actions::import::check;
 use crate::actions::import::line::{Document, Line, Message};
+use crate::actions::pubsub::vcard4;
 use crate::base::clock::Timestamp;
 use crate::base::jid::{Domain, Localpart};
 use crate::import::belongings::{Belongings, Documents};
@@ -118,7 +119,7 @@ impl<'t> Second<'t> {
             return Ok(());
         };
         if node == vcard4::NODE && self.vcards.get(&name) == Some(&true) {
-            let vcard = element.children().next().and_then(vcard4::older);
+            let vcard = element.children().next().and_then(vcard4::to_legacy);
             vcard.map_or(Ok(()), |vcard| self.document(owner, &vcard, Line::Vcard))?;
         }
         let place = self.places.get(&(name, node.to_owned()));

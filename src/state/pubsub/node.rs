@@ -72,6 +72,13 @@ impl Node {
         }
     }
 
+    /// A copy for readers that also shows an item which is not stored.
+    #[must_use]
+    pub fn with_item(mut self, item: Item) -> Self {
+        self.items.push(Arc::new(item));
+        self
+    }
+
     /// All items, the oldest first.
     pub fn items(&self) -> &[Arc<Item>] {
         &self.items

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::{Address, Config, Host, Limits, NewItem, Node, PubSub, Setting};
-use crate::state::{Context, Output};
+use super::{Address, Config, Host, Limits, NewItem, Node, PubSub, Publication, Setting};
+use crate::state::{Context, Output, Refusal};
 
 /// Changes that belong together. They cannot be refused, for other collections have carried out
 /// theirs already.
@@ -64,6 +64,14 @@ pub fn digest(text: &str) -> [u8; 32] {
 }
 
 impl PubSub {
+    /// Checks a publication that will be proposed as a [`Revision`], which the log cannot refuse.
+    ///
+    /// # Errors
+    /// The refusal that the publication would get.
+    pub fn check_publication(&self, cx: &Context, new: Publication) -> Result<(), Refusal> {
+        self.clone().publish(cx, new).map(drop)
+    }
+
     /// `overrules` makes the changes whatever the account has published or set in the nodes.
     pub(super) fn revise(
         &mut self,

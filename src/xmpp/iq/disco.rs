@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::{Answer, Request, To, search, upload};
 use crate::actions::credentials::is_admin;
 use crate::actions::pubsub::access::{has_accounts, service};
+use crate::actions::pubsub::vcard4;
 use crate::actions::search::people_service;
 use crate::actions::visibility::{is_blocked, is_granted};
 use crate::base::jid::{BareJid, Domain};
@@ -50,6 +51,7 @@ fn account_info(state: &State) -> Element {
         identities.push(identity("pubsub", "pep"));
         let all = [WITH_NODES, pubsub::FEATURES, pubsub::OF_ACCOUNTS];
         features.extend(all.into_iter().flatten());
+        features.extend(vcard4::is_on(state).then_some(ns::VCARD4));
     }
     info(identities, &features)
 }

@@ -218,6 +218,12 @@ impl Request<'_> {
             ("query", ns::DISCO_ITEMS) => self.disco_items(),
             ("session", ns::SESSION) if self.is_set => Ok(None),
             ("vCard", ns::VCARD) => self.vcard().await,
+            ("vcard", ns::VCARD4) => match self.host() {
+                Some(host) => {
+                    pubsub::answer_vcard4(self.session, host, self.payload, self.is_set).await
+                }
+                None => unknown(),
+            },
             ("query", ns::PRIVATE) => self.private().await,
             ("query", ns::ARCHIVE) => self.archive().await,
             ("metadata", ns::ARCHIVE) => self.archive_metadata().await,

@@ -1,7 +1,6 @@
 //! vCards (XEP-0054): the same that the API shows.
 
 use super::{Answer, Request, To};
-use crate::actions::pubsub;
 use crate::actions::vcards::OWN_MAX;
 use crate::base::jid::BareJid;
 use crate::state::State;
@@ -14,8 +13,7 @@ pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> Answ
     let service = session.service();
     let name = owner.local_user(service.domain());
     let name = name.ok_or(StanzaCondition::ItemNotFound)?;
-    let shows_photo = pubsub::shows_avatar(service.domain(), state, &name, &session.jid.bare);
-    let stored = service.vcard(state, &name, shows_photo).await?;
+    let stored = service.vcard_for(state, &name, &session.jid.bare).await?;
     let stored = stored.ok_or(StanzaCondition::ItemNotFound)?;
     Element::stored(&stored)
         .map(Some)

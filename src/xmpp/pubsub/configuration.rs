@@ -3,6 +3,7 @@
 use super::settings::{form, settings};
 use super::{NAME_MAX, NodeRequest, new_name};
 use crate::actions::pubsub::access::may_create;
+use crate::actions::pubsub::vcard4::DEFAULT_ACCESS;
 use crate::state::pubsub::{Address, Command, Config, Configuration, Creation, Host, Order};
 use crate::xmpp::forms::Submitted;
 use crate::xmpp::iq::Answer;
@@ -25,11 +26,12 @@ impl NodeRequest<'_> {
         let configure = self.payload.child("configure", ns::PUBSUB);
         let form = configure.and_then(Submitted::within);
         let settings = form.map(|form| settings(form, false)).transpose()?;
+        let defaults = self.profile_owner().map(|_| DEFAULT_ACCESS).into_iter();
         let service = self.session.service();
         let creation = Creation {
             address: Address::new(self.host.clone(), &name),
             by: self.session.actor(),
-            settings: settings.unwrap_or_default(),
+            settings: defaults.chain(settings.unwrap_or_default()).collect(),
             limits: service.pubsub_limits(&self.host),
         };
         service.change_pubsub(Command::Create(creation)).await?;

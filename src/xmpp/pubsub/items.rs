@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::settings::settings;
+use super::vcard4::readable_node;
 use super::{NAME_MAX, NodeRequest, errors, new_name};
 use crate::state::pubsub::{Command, Item, NewItem, Node, Publication, Retraction, Setting};
 use crate::xmpp::forms::Submitted;
@@ -83,9 +84,10 @@ impl NodeRequest<'_> {
     }
 
     pub async fn items(&self) -> Answer {
-        let node = self.readable(&self.address()?)?;
+        let (service, address) = (self.session.service(), self.address()?);
+        let node = &readable_node(self.session, &self.state, &address)?;
         let (items, set) = self.page(node)?;
-        let read = self.session.service().published(items).await?;
+        let read = service.shown_items(&self.state, &address, items).await?;
         let items = read.iter();
         let items = items.map(|(item, payload)| write(ns::PUBSUB, node, item, payload));
         let items = Element::new("items", ns::PUBSUB)

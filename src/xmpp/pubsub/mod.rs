@@ -14,6 +14,7 @@ mod items;
 mod notices;
 mod notifications;
 mod people;
+mod vcard4;
 
 use std::sync::Arc;
 
@@ -33,6 +34,7 @@ use crate::state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
 pub use disco::{FEATURES, OF_ACCOUNTS, items, node_info};
 pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
+pub use vcard4::answer_iq as answer_vcard4;
 
 /// The longest name of a node or an item, in bytes.
 const NAME_MAX: usize = 1023;
@@ -71,17 +73,25 @@ fn readable<'s>(
     address: &Address,
 ) -> Result<&'s Arc<Node>, Fault> {
     let node = state.pubsub.get(address).ok_or(Fault::NoNode)?;
+    check_readable(session, state, address, node).map(|()| node)
+}
+
+fn check_readable(
+    session: &Session,
+    state: &State,
+    address: &Address,
+    node: &Node,
+) -> Result<(), Fault> {
     let who = &session.jid.bare;
     let is_service = address.host == Host::Service;
     if is_service && is_administrator(state, who) {
-        return Ok(node);
+        return Ok(());
     }
     match admit(state, session.service().domain(), (address, node), who) {
-        Ok(()) => Ok(node),
         Err(Fault::PresenceRequired | Fault::NotInGroup | Fault::Closed) if !is_service => {
             Err(Fault::NoNode)
         }
-        Err(fault) => Err(fault),
+        other => other,
     }
 }
 
@@ -104,7 +114,7 @@ pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bo
     {
         session.service().settle(name).await?;
     }
-    let request = NodeRequest {
+    let mut request = NodeRequest {
         session,
         host,
         state: session.service().local(),
@@ -115,6 +125,14 @@ pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bo
         return request.bookmark_list(is_set).await;
     }
     let is_owner = payload.namespace() == ns::PUBSUB_OWNER;
+    if let Some(owner) = request.profile_owner() {
+        if (wanted.name(), is_owner, is_set) == ("publish", false, true) {
+            return request.publish_vcard4(&owner).await;
+        }
+        if request.prepare_vcard4(&owner, is_set).await? {
+            return Ok(None);
+        }
+    }
     match (wanted.name(), is_owner, is_set) {
         ("items", false, false) => request.items().await,
         ("publish", false, true) => request.publish().await,

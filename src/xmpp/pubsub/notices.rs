@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::interests::Table;
+use super::interests::{Listener, Table};
 use super::notifications::{Notification, People, Told, due, message};
 use super::people::subscription;
 use super::settings::form;
 use crate::actions::pubsub::access::admit;
+use crate::actions::pubsub::vcard4;
 use crate::actions::visibility::{is_granted, watchers};
 use crate::base::jid::{BareJid, Jid};
 use crate::state::pubsub::config::BOOKMARKS;
@@ -111,7 +112,8 @@ impl Server {
                 publisher,
                 is_old: false,
             };
-            if item.size > SHARED_MAX && node.config.persists {
+            let is_view = vcard4::owner(state, address).is_some();
+            if is_view || item.size > SHARED_MAX && node.config.persists {
                 let told = Notification::Item(told.into());
                 for (client, _) in clients {
                     client.outbox.push_notification(told.clone());
@@ -128,6 +130,16 @@ impl Server {
     /// Who is told: the clients of the account that want it, and those of its contacts; and whoever is
     /// subscribed.
     fn audience_of(&self, state: &State, notice: &Notice) -> Audience {
+        self.audience_with(state, notice, Listener::wants_own)
+    }
+
+    /// `wants_own` selects among the clients of the account itself.
+    pub(super) fn audience_with(
+        &self,
+        state: &State,
+        notice: &Notice,
+        wants_own: fn(&Listener, &str) -> bool,
+    ) -> Audience {
         let Notice {
             address,
             node,
@@ -154,7 +166,7 @@ impl Server {
         if address.host != Host::Service {
             let owner = &host;
             let own = table.of(owner).iter();
-            let own = own.filter(|one| one.wants_own(&address.node));
+            let own = own.filter(|one| wants_own(one, &address.node));
             own.for_each(|one| add(&one.client, true));
             for who in contacts(&table, state, owner) {
                 let all = table.of(who).iter();
@@ -208,7 +220,9 @@ impl Server {
                 client.outbox.push(outgoing.clone());
             }
         }
-        let newest = node.items().last();
+        let profile =
+            vcard4::owner(state, address).and_then(|_| vcard4::shown_node(state, address));
+        let newest = profile.as_ref().unwrap_or(node).items().last();
         let sends = how == Some(Subscription::Subscribed)
             && node.config.notifies
             && node.config.send_last != SendLast::Never;
@@ -274,6 +288,7 @@ impl Server {
                 && admit(state, domain, (address, node), own).is_ok()
         });
         for (address, node) in nodes.take(NODES_MAX) {
+            let node = &vcard4::shown_node(state, address).unwrap_or_else(|| Arc::clone(node));
             if let Some(item) = node.items().last().filter(|item| item.number < next) {
                 let told = Told::old(address, node, item);
                 client.outbox.push_notification(Notification::Item(told));

@@ -5,8 +5,10 @@ use std::sync::Arc;
 use super::bookmarks;
 use super::interests::Gained;
 use super::items;
+use super::vcard4::readable_node;
 use crate::actions::Service;
 use crate::actions::pubsub::access::admit;
+use crate::actions::pubsub::vcard4;
 use crate::actions::visibility::is_granted;
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 use crate::state::State;
@@ -48,7 +50,8 @@ impl Told {
             item: Arc::clone(item),
             id: format!("item-{}", item.number),
             publisher: None,
-            is_old: true,
+            // The placeholder of a vCard4 node has no time.
+            is_old: item.number > 0,
         })
     }
 
@@ -94,8 +97,14 @@ impl Session {
             let items = bookmarks::items(ns::PUBSUB_EVENT, list.map_err(unread)?);
             return Ok(Some(message(&self.jid.bare, true, items).into()));
         };
-        let read = service.published(vec![Arc::clone(&told.item)]).await;
-        let read = read.map_err(unread)?;
+        let (state, address) = (service.local(), &told.address);
+        // A profile is sent as it is now, so access must be checked as it is now.
+        if vcard4::owner(&state, address).is_some() && readable_node(self, &state, address).is_err()
+        {
+            return Ok(None);
+        }
+        let read = service.shown_items(&state, address, vec![Arc::clone(&told.item)]);
+        let read = read.await.map_err(unread)?;
         let from = told.address.host.jid(service.domain());
         let written = read.first().zip(from);
         let written = written.map(|((_, payload), from)| told.write(&from, payload));
@@ -152,7 +161,7 @@ fn of_account(
     was_told: bool,
 ) -> Vec<Notification> {
     let host = Host::Account(owner.clone());
-    if state.pubsub.usage(&host).nodes == 0 {
+    if state.pubsub.usage(&host).nodes == 0 && state.vcards.get(owner).is_none() {
         return Vec::new();
     }
     let mut due = Vec::new();
@@ -161,7 +170,8 @@ fn of_account(
             host: host.clone(),
             node: Arc::clone(name),
         };
-        let node = state.pubsub.get(&address);
+        let node = vcard4::shown_node(state, &address);
+        let node = node.as_ref();
         let is_shown = |node: &&Arc<Node>| admit(state, domain, (&address, node), client).is_ok();
         let Some(node) = node.filter(|node| node.config.notifies).filter(is_shown) else {
             continue;

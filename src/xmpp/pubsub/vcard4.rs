@@ -1,0 +1,170 @@
+//! vCard4 (XEP-0292): requests for its PEP node, its IQ form, and notifications of vcard-temp changes.
+
+use std::sync::Arc;
+
+use super::interests::Listener;
+use super::notifications::{Notification, Told, message};
+use super::{NodeRequest, check_readable, errors};
+use crate::actions::ServiceError;
+use crate::actions::pubsub::vcard4::{self, ITEM_ID, NODE};
+use crate::actions::vcards::OWN_MAX;
+use crate::base::jid::Localpart;
+use crate::state::pubsub::{Address, Fault, Host, NewItem, News, Node, Notice, Setting};
+use crate::state::{Event, State};
+use crate::xmpp::iq::Answer;
+use crate::xmpp::ns;
+use crate::xmpp::outbox::Outgoing;
+use crate::xmpp::rosters::PushId;
+use crate::xmpp::server::Server;
+use crate::xmpp::session::Session;
+use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
+
+/// Answers the IQ form, which XEP-0292 had before version 0.12.
+pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> Answer {
+    let (state, address) = (session.service().local(), Address::new(host, NODE));
+    let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
+    if !is_set {
+        readable_node(session, &state, &address)?;
+        let profile = session.service().vcard4(&state, user).await?;
+        return Ok(Some(profile.ok_or(Fault::NoNode)?));
+    }
+    let item = NewItem {
+        id: ITEM_ID.into(),
+        payload: vcard.to_string().into(),
+    };
+    publish(session, user, (item, vcard), Vec::new()).await?;
+    Ok(None)
+}
+
+/// Any node as the client sees it, if the client may read it.
+pub fn readable_node(
+    session: &Session,
+    state: &State,
+    address: &Address,
+) -> Result<Arc<Node>, Fault> {
+    let node = vcard4::shown_node(state, address).ok_or(Fault::NoNode)?;
+    check_readable(session, state, address, &node)?;
+    Ok(node)
+}
+
+async fn publish(
+    session: &Session,
+    owner: &Localpart,
+    item: (NewItem, &Element),
+    options: Vec<Setting>,
+) -> Result<(), StanzaError> {
+    if *owner != session.user {
+        return Err(Fault::NotPublisher.into());
+    }
+    let (service, caller) = (session.service(), session.caller());
+    let published = service.publish_vcard4(&caller, (owner, session.actor()), item, options);
+    published.await.map_err(|error| match error {
+        ServiceError::TooLarge => StanzaError::new(StanzaCondition::PolicyViolation)
+            .with_text(format!("the vCard exceeds {} KiB", OWN_MAX / 1024)),
+        error => error.into(),
+    })
+}
+
+impl NodeRequest<'_> {
+    /// The user whose vCard4 node the request is about.
+    pub(super) fn profile_owner(&self) -> Option<Localpart> {
+        vcard4::owner(&self.state, &self.address().ok()?).cloned()
+    }
+
+    pub(super) async fn publish_vcard4(&self, owner: &Localpart) -> Answer {
+        let item = self.new_item()?.ok_or(Fault::ItemRequired)?;
+        let vcard = self.wanted.child("item", ns::PUBSUB);
+        let vcard = vcard.and_then(|item| item.child("vcard", ns::VCARD4));
+        let invalid = || errors::error(StanzaCondition::BadRequest, "invalid-payload");
+        let (vcard, id) = (vcard.ok_or_else(invalid)?, item.id.to_string());
+        publish(self.session, owner, (item, vcard), self.conditions()?).await?;
+        self.published(Some(id))
+    }
+
+    /// Prepares a request that is then handled as for any node: stores the node if the request needs
+    /// one, and clears the shared fields if it removes the profile. Returns true if nothing is left to do.
+    pub(super) async fn prepare_vcard4(
+        &mut self,
+        owner: &Localpart,
+        is_set: bool,
+    ) -> Result<bool, StanzaError> {
+        let (service, address) = (self.session.service(), vcard4::address(owner));
+        let (action, is_own) = (self.wanted.name(), *owner == self.session.user);
+        let Ok(node) = readable_node(self.session, &self.state, &address) else {
+            return Ok(false);
+        };
+        let needs_node = match action {
+            "items" | "create" => false,
+            "subscribe" => true,
+            _ => is_own,
+        };
+        if needs_node && self.state.pubsub.get(&address).is_none() {
+            service.create_vcard4_node(owner).await?;
+            self.state = service.local();
+        }
+        let is_named = |id: &str| self.wanted.children().any(|one| one.attr("id") == Some(id));
+        let retracted = node.items().last().filter(|item| is_named(&item.id));
+        let removes_profile = match (action, self.payload.namespace()) {
+            ("retract", ns::PUBSUB) => node.config.persists && retracted.is_some(),
+            ("purge", ns::PUBSUB_OWNER) => node.config.persists,
+            ("delete", ns::PUBSUB_OWNER) => true,
+            _ => false,
+        };
+        if !(is_set && removes_profile) {
+            return Ok(false);
+        }
+        if !is_own {
+            return Err(Fault::NotPrivileged.into());
+        }
+        let caller = self.session.caller();
+        service.clear_shared_fields(&caller, owner).await?;
+        Ok(action == "retract" && retracted.is_some_and(|item| item.number == 0))
+    }
+}
+
+impl Server {
+    /// Notifies the subscribers of a vCard4 node that its owner's vcard-temp document has changed.
+    /// `later` is what happened after that.
+    pub fn tell_vcard(&self, state: &State, user: &Localpart, id: PushId, later: &[(u64, Event)]) {
+        let address = vcard4::address(user);
+        let same_entry = later.iter().take_while(|(index, _)| *index == id.index);
+        let mut same_entry = same_entry.map(|(_, event)| event).peekable();
+        let is_photo = matches!(same_entry.peek(), Some(Event::AvatarChanged(who)) if who == user);
+        // A change to the stored item has its own notification.
+        let is_notified = same_entry
+            .any(|event| matches!(event, Event::PubSub(other) if other.address == address));
+        if is_photo || is_notified || !vcard4::is_on(state) || !state.users.contains(user) {
+            return;
+        }
+        let node = vcard4::shown_node(state, &address);
+        let node = node.unwrap_or_else(|| vcard4::node_or_default(state, &address).into());
+        if !node.config.notifies {
+            return;
+        }
+        let notice = Notice {
+            address,
+            node,
+            news: News::Published(None),
+        };
+        let audience = self.audience_with(state, &notice, Listener::wants);
+        let clients = audience.into_values().map(|(client, _)| client);
+        let Notice { address, node, .. } = notice;
+        if let Some(item) = node.items().last().cloned() {
+            let told = Notification::Item(Arc::new(Told {
+                address,
+                node,
+                item,
+                id: id.to_string(),
+                publisher: None,
+                is_old: false,
+            }));
+            return clients.for_each(|client| client.outbox.push_notification(told.clone()));
+        }
+        let retract = Element::new("retract", ns::PUBSUB_EVENT).with_attr("id", ITEM_ID);
+        let items = Element::new("items", ns::PUBSUB_EVENT).with_attr("node", NODE);
+        let from = self.service.jid(user);
+        let event = message(&from, node.config.is_headline, items.with_child(retract));
+        let outgoing = Outgoing::from(event.with_attr("id", id.to_string()));
+        clients.for_each(|client| client.outbox.push(outgoing.clone()));
+    }
+}
