@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from conftest import DOMAIN, Node, create_user
+from conftest import DOMAIN, Node, create_user, start_cluster
 from test_job_pipeline import failures, submit
 from xmpp_client import Raw, wait_for_pubsub
 
@@ -17,8 +17,9 @@ OWN = "/hearth/v1"
 def start():
     nodes = []
 
-    def start_node(store_format=3):
-        node = Node(f"[cluster]\nformat = {store_format}\n").serving()
+    def start_node(store_format=3, is_cluster=False):
+        config = f"[cluster]\nformat = {store_format}\n"
+        node = start_cluster(1, config=config)[0] if is_cluster else Node(config).serving()
         nodes.append(node)
         for name in ("ann", "bob", "cyd", "dan"):
             create_user(node, name)
@@ -135,13 +136,13 @@ def test_a_mirror_of_rosters_follows_shared_groups(start):
         (("PUT", "/users/ann", {"name": "Ann Albers"}), "ann bob"),
         (("PUT", "/users/dan", {"name": "Dan Dorn"}), ""),
         (("POST", "/users", {"username": "eve", "password": "secret"}), "ann bob eve"),
-        (share(withGroups=["Desk"]), "ann bob cyd eve"),
+        (share(sharedWithGroups=["Desk"]), "ann bob cyd eve"),
         (("POST", "/users/dan/groups/Desk", None), "ann bob dan eve"),
         (("DELETE", "/users/eve", None), "ann bob cyd dan"),
         (("PUT", "/users/bob", {"username": "rob"}), "ann cyd dan rob"),
         (("DELETE", "/groups/Desk", None), "ann cyd dan rob"),
         (("POST", "/users/ann/roster", {"jid": f"fay@{DOMAIN}"}), "ann"),
-        (share(withEverybody=True), "all"),
+        (share(sharedWithEverybody=True), "all"),
         (("POST", "/users", {"username": "fay", "password": "secret"}), "ann"),
         (("DELETE", "/groups/Crew", None), "all"),
     ]:
@@ -174,7 +175,7 @@ def test_a_new_chat_service_is_an_event(start):
 
 
 def test_the_manual_has_the_url_of_every_kind_of_subject(start):
-    node = start()
+    node = start(is_cluster=True)
     feed = Feed(node)
     node.restart()
     create_user(node, "mira")
