@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 
 import pytest
 import requests
+from slixmpp import JID
 
 from conftest import DOMAIN, PASSWORD, PATIENCE, Node, create_user, eventually, start_cluster
 from offline import assert_identical
@@ -135,7 +136,7 @@ def test_slixmpp_retracts_and_moderates_and_a_restart_keeps_the_tombstones(nodes
             for client, nick in ((owner, "Owner"), (author, "Author")):
                 for plugin in ("xep_0045", "xep_0359", "xep_0424", "xep_0425"):
                     client.register_plugin(plugin)
-                await client["xep_0045"].join_muc_wait(room, nick, timeout=PATIENCE)
+                await client.plugin["xep_0045"].join_muc_wait(room, nick, timeout=PATIENCE)
             for name, queue in events.items():
                 owner.add_event_handler(name, queue.put_nowait)
 
@@ -145,9 +146,9 @@ def test_slixmpp_retracts_and_moderates_and_a_restart_keeps_the_tombstones(nodes
             for text in ("hunter1", "hunter2", "lunch?"):
                 author.send_message(room, text, mtype="groupchat")
             first, second, _ = [(await event("groupchat_message"))["stanza_id"]["id"] for _ in range(3)]
-            author["xep_0424"].send_retraction(room, second, "groupchat", fallback_text="fallback")
+            author.plugin["xep_0424"].send_retraction(room, second, "groupchat", fallback_text="fallback")
             assert (await event("message_retract"))["retract"]["id"] == second
-            await owner["xep_0425"].moderate(room, first, "a password")
+            await owner.plugin["xep_0425"].moderate(JID(room), first, "a password")
             notice = await event("moderated_message")
             assert (notice["from"], notice["retract"]["id"], notice["retract"]["moderated"]["by"]) == (room, first, f"{room}/Owner")
 
@@ -415,5 +416,23 @@ def test_a_cluster_in_format_2_forwards_retractions_and_rejects_moderation():
         assert owner.moderate(room, stanza_id).error == "feature-not-implemented"
         author.retract(room, stanza_id).settle()
         assert contents(owner.archive(room)) == ["stays", "retract"]
+    finally:
+        node.stop()
+
+
+def test_the_search_by_client_id_ends_after_20000_messages_with_an_error():
+    node = Node().serving()
+    try:
+        ann, bob = User(node), User(node)
+        bob.send("<presence/>").settle()
+        ann.message(bob.jid, body("too old"), "a")
+        for _ in range(40):
+            for _ in range(499):
+                ann.message(bob.jid, body("filler"))
+            ann.message(bob.jid, body("filler"), "last")
+            bob.collect("message", id="last")
+        ann.message(bob.jid, body("recent"), "c")
+        assert ann.retract(bob.jid, "a").rejection() == "policy-violation"
+        assert contents(ann.retract(bob.jid, "c").archive())[-2:] == ["retracted", "retract"]
     finally:
         node.stop()
