@@ -172,14 +172,19 @@ pub mod arbitrary {
             .boxed()
     }
 
+    /// A name that leads to this domain. The API derives the domain from the name, so names are unique.
+    pub fn name_of(domain: &Domain) -> String {
+        domain.as_str().replace(".example.org", "").to_uppercase()
+    }
+
     pub fn command() -> BoxedStrategy<Command> {
-        let service = (any::<bool>(), any::<bool>()).prop_map(|(said, hidden)| MucService {
-            name: "Chat".into(),
-            description: said.then(|| "For chatting".to_owned()),
-            hidden,
-        });
-        (domain(), service, any::<bool>())
-            .prop_map(|(domain, service, seed)| {
+        (domain(), any::<[bool; 3]>())
+            .prop_map(|(domain, [said, hidden, seed])| {
+                let service = MucService {
+                    name: name_of(&domain),
+                    description: said.then(|| "For chatting".to_owned()),
+                    hidden,
+                };
                 if seed {
                     Command::Seed { domain, service }
                 } else {

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::base::jid::Resource;
 use crate::state::pubsub;
+use crate::state::services::arbitrary::name_of;
 use crate::state::sessions::arbitrary::jid;
 
 const USERS: [&str; 4] = ["ann", "bob", "cid", "admin"];
@@ -81,8 +82,8 @@ fn definition() -> impl Strategy<Value = Definition> {
     )
         .prop_map(
             |(address, [make, permitted, invite], settings, subject, affiliations)| Definition {
+                service: make.then(|| name_of(&address.service)),
                 address,
-                service: make.then(|| "Chat".into()),
                 permitted,
                 settings,
                 subject,
