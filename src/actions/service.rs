@@ -24,6 +24,7 @@ use super::failed_logins::FailedLogins;
 use super::files::Uploads;
 use super::health::Health;
 use super::key_usage::UsedKeys;
+use super::pages::SortCache;
 use super::{AuditText, Caller, Condition, Hasher, Key, ServiceError};
 
 /// What the service is made of.
@@ -59,6 +60,7 @@ pub struct Service {
     pub(super) used_keys: UsedKeys,
     pub health: Health,
     pub feed: Feed,
+    pub sort_cache: SortCache,
 }
 
 impl Service {
@@ -75,6 +77,7 @@ impl Service {
             used_keys: UsedKeys::default(),
             health: Health::default(),
             feed: Feed::default(),
+            sort_cache: SortCache::default(),
             parts,
         })
     }

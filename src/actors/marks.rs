@@ -1,52 +1,105 @@
-//! The states of some log indexes, which every node keeps for a while: to compare the nodes, and so that
-//! all pages of a list show the same moment, whichever node is asked.
+//! Pinned snapshots: the states of some log indexes, which every node keeps for a while. They are used
+//! to compare checksums, and to serve all pages of a list from one state on any node.
 
-use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::state::State;
 
-/// How many are kept, and for how long. One costs what has changed since.
-const COUNT: usize = 16;
-const AGE: Duration = Duration::from_secs(300);
-const ENTRIES: u64 = 200_000;
+/// States share structure, so a snapshot costs only the memory of what has changed since.
+const COUNT_MAX: usize = 128;
+/// New snapshots cannot evict this many of the most recently read ones.
+const PROTECTED_MAX: usize = 64;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+const AGE_MAX: Duration = Duration::from_secs(30 * 60);
+/// How far a snapshot may be behind the log, in entries.
+const LAG_MAX: u64 = 200_000;
+/// A new list only shares a younger snapshot, which has nearly all its time left on every node.
+const SHARED_AGE_MAX: Duration = Duration::from_secs(10);
 
-/// A state, and when it was marked.
-type Mark = (Instant, Arc<State>);
+#[derive(Debug)]
+struct Snapshot {
+    state: Arc<State>,
+    pinned: Instant,
+    /// When this node last served a page from it, other than a first page.
+    last_read: Option<Instant>,
+}
 
-/// Clones are handles to the same ones.
+impl Snapshot {
+    fn last_used(&self) -> Instant {
+        self.last_read.unwrap_or(self.pinned)
+    }
+}
+
+/// Clones are handles to the same snapshots.
 #[derive(Clone, Debug, Default)]
-pub struct Marks(Arc<Mutex<VecDeque<Mark>>>);
+pub struct Marks(Arc<Mutex<Vec<Snapshot>>>);
 
 impl Marks {
     pub fn add(&self, state: State) {
-        let index = state.index;
-        self.all().push_back((Instant::now(), Arc::new(state)));
-        self.tidy(index);
-    }
-
-    /// Drops those that are too old now that this index is applied.
-    pub fn tidy(&self, index: u64) {
+        self.tidy(state.index);
         let mut all = self.all();
-        while all
-            .front()
-            .is_some_and(|(since, state)| since.elapsed() > AGE || state.index + ENTRIES < index)
-            || all.len() > COUNT
-        {
-            all.pop_front();
+        if all.len() >= COUNT_MAX {
+            let read = all.iter().filter(|one| one.last_read.is_some()).count();
+            let evicts_read = read > PROTECTED_MAX;
+            let candidates = all.iter().enumerate();
+            let candidates = candidates.filter(|(_, one)| one.last_read.is_some() == evicts_read);
+            let oldest = candidates.min_by_key(|(_, one)| one.last_used());
+            if let Some(position) = oldest.map(|(position, _)| position) {
+                all.remove(position);
+            }
         }
+        all.push(Snapshot {
+            state: Arc::new(state),
+            pinned: Instant::now(),
+            last_read: None,
+        });
     }
 
-    /// The state of this index, if it is kept.
+    /// Drops the snapshots that have expired now that this index is applied.
+    pub fn tidy(&self, index: u64) {
+        self.expire(index, Instant::now());
+    }
+
+    fn expire(&self, index: u64, now: Instant) {
+        self.all().retain(|one| {
+            now <= one.last_used() + IDLE_TIMEOUT
+                && now <= one.pinned + AGE_MAX
+                && index <= one.state.index + LAG_MAX
+        });
+    }
+
+    /// The state of this index, if it is pinned.
     pub fn get(&self, index: u64) -> Option<Arc<State>> {
-        let all = self.all();
-        let found = all.iter().find(|(_, state)| state.index == index);
-        found.map(|(_, state)| Arc::clone(state))
+        self.find(index, |_| true)
     }
 
-    /// Every change is complete, so they are sound even if a thread panicked with the lock.
-    fn all(&self) -> MutexGuard<'_, VecDeque<(Instant, Arc<State>)>> {
+    /// As [`Self::get`], if it was pinned so recently that a new list can share it.
+    pub fn get_recent(&self, index: u64) -> Option<Arc<State>> {
+        self.find(index, |one| one.pinned.elapsed() <= SHARED_AGE_MAX)
+    }
+
+    /// As [`Self::get`], for the next page of a list. This restarts the idle timeout and protects
+    /// the snapshot from eviction.
+    pub fn read(&self, index: u64) -> Option<Arc<State>> {
+        self.read_at(index, Instant::now())
+    }
+
+    fn read_at(&self, index: u64, now: Instant) -> Option<Arc<State>> {
+        self.find(index, |one| {
+            one.last_read = Some(now);
+            true
+        })
+    }
+
+    fn find(&self, index: u64, accept: impl FnOnce(&mut Snapshot) -> bool) -> Option<Arc<State>> {
+        let mut all = self.all();
+        let found = all.iter_mut().find(|one| one.state.index == index)?;
+        accept(found).then(|| Arc::clone(&found.state))
+    }
+
+    /// Every change is complete, so the list is sound even if a thread panicked with the lock.
+    fn all(&self) -> MutexGuard<'_, Vec<Snapshot>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -55,20 +108,52 @@ impl Marks {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_newest_are_kept_unless_too_much_has_changed_since() {
-        let (marks, at) = (Marks::default(), |index| State {
+    fn pin(marks: &Marks, index: u64) {
+        marks.add(State {
             index,
             ..State::default()
         });
-        for index in 1..=20 {
-            marks.add(at(index));
+    }
+
+    fn pinned(marks: &Marks) -> Vec<u64> {
+        marks.all().iter().map(|one| one.state.index).collect()
+    }
+
+    #[test]
+    fn a_snapshot_that_is_being_read_outlives_newer_ones() {
+        let marks = Marks::default();
+        pin(&marks, 1);
+        assert!(marks.read(1).is_some());
+        (2..=1000).for_each(|index| pin(&marks, index));
+        let expected: Vec<u64> = [1].into_iter().chain(874..=1000).collect();
+        assert_eq!(pinned(&marks), expected);
+        marks.tidy(999 + LAG_MAX);
+        assert_eq!(pinned(&marks), [999, 1000]);
+    }
+
+    #[test]
+    fn snapshots_that_were_read_leave_room_for_new_ones() {
+        let marks = Marks::default();
+        for index in 1..=200 {
+            pin(&marks, index);
+            marks.read(index);
         }
-        let kept: Vec<u64> = (0..30)
-            .filter(|index| marks.get(*index).is_some())
-            .collect();
-        assert_eq!(kept, (5..=20).collect::<Vec<_>>());
-        marks.tidy(10 + ENTRIES);
-        assert!(marks.get(9).is_none() && marks.get(10).is_some());
+        (201..=400).for_each(|index| pin(&marks, index));
+        let expected: Vec<u64> = (137..=200).chain(337..=400).collect();
+        assert_eq!(pinned(&marks), expected);
+    }
+
+    #[test]
+    fn reading_extends_the_life_of_a_snapshot_up_to_a_limit() {
+        let marks = Marks::default();
+        (1..=2).for_each(|index| pin(&marks, index));
+        let start = Instant::now();
+        let minute = |minutes: u64| start + Duration::from_secs(60 * minutes);
+        marks.read_at(1, minute(4));
+        marks.expire(2, minute(6));
+        assert_eq!(pinned(&marks), [1]);
+        marks.read_at(1, minute(29));
+        marks.expire(2, minute(31));
+        assert!(marks.get(1).is_none());
     }
 }

@@ -7,6 +7,7 @@ pub mod escape;
 pub mod formats;
 pub mod groupjid;
 pub mod ids;
+pub mod iso_date;
 pub mod jid;
 pub mod line;
 pub mod position;

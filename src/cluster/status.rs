@@ -293,9 +293,14 @@ impl Cluster {
         self.group.write_anywhere(payload).await
     }
 
-    /// The state of this log index, if this node has kept it.
+    /// The state of this log index, if this node has it pinned. Reading it keeps it pinned.
     pub fn moment(&self, index: u64) -> Option<Arc<State>> {
-        self.marks.get(index)
+        self.marks.read(index)
+    }
+
+    /// The state of this log index, if it was pinned so recently that a new list can share it.
+    pub fn recent_moment(&self, index: u64) -> Option<Arc<State>> {
+        self.marks.get_recent(index)
     }
 
     /// Has every node keep the state of a log index from now on. `None` if the log does not answer.

@@ -3,13 +3,14 @@
 use maud::{Markup, html};
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::actions::rosters::{self, Item, Seen};
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::rosters::Subscription;
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row};
+use super::listing::{Fields, Listing, Row};
 use super::pages::Done;
 use super::request::Call;
 
@@ -22,7 +23,7 @@ const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
 ];
 
 impl Row for (BareJid, Seen) {
-    const FIELDS: &'static [&'static str] = &["jid", "nickname"];
+    const FIELDS: Fields = &[("jid", FieldType::Text), ("nickname", FieldType::Text)];
 
     fn key(&self) -> String {
         self.0.to_string()

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::actions::people::Words;
 use crate::base::jid::Localpart;
 use crate::state::files::File;
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row, search};
+use super::listing::{Fields, Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;
@@ -22,7 +23,7 @@ pub const TAB: &str = "files";
 const PAGE: &str = "files";
 
 impl Row for (u64, &Arc<File>) {
-    const FIELDS: &'static [&'static str] = &["name", "username", "size", "type", "creationDate"];
+    const FIELDS: Fields = &[("name", FieldType::Text), ("username", FieldType::Text), ("size", FieldType::Integer), ("type", FieldType::Text), ("creationDate", FieldType::UnixMillis)];
 
     fn key(&self) -> String {
         self.0.to_string()

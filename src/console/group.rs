@@ -5,6 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::actions::groups::Description;
 use crate::base::jid::BareJid;
 use crate::base::scopes::Area;
@@ -14,7 +15,7 @@ use crate::state::groups::{Group, Role};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row};
+use super::listing::{Fields, Listing, Row};
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{count, number, time};
@@ -22,7 +23,7 @@ use super::{audit, changed, managed, sharing};
 
 /// Somebody in the group.
 impl Row for (&BareJid, Role) {
-    const FIELDS: &'static [&'static str] = &["jid", "role"];
+    const FIELDS: Fields = &[("jid", FieldType::Text), ("role", FieldType::Text)];
 
     fn key(&self) -> String {
         self.0.to_string()

@@ -5,20 +5,21 @@ use std::sync::Arc;
 use maud::html;
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::actions::groups::Description;
 use crate::actions::people::Words;
 use crate::state::groups::Group;
 
 use super::fault::Result;
 use super::fields::link;
-use super::listing::{Listing, Row, search};
+use super::listing::{Fields, Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{count, id, number};
 use super::{managed, sharing};
 
 impl Row for (&Arc<str>, &Arc<Group>) {
-    const FIELDS: &'static [&'static str] = &["name", "description", "shared", "people"];
+    const FIELDS: Fields = &[("name", FieldType::Text), ("description", FieldType::Text), ("shared", FieldType::Boolean), ("people", FieldType::Integer)];
 
     fn key(&self) -> String {
         self.0.to_string()

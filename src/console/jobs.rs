@@ -10,7 +10,7 @@ use crate::state::jobs::{Failure, Job, Phase};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row};
+use super::listing::{Fields, Listing, Row};
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;
@@ -18,7 +18,7 @@ use super::words::{id, number, time};
 
 /// A line that has failed.
 impl Row for (u64, &Arc<Failure>) {
-    const FIELDS: &'static [&'static str] = &[];
+    const FIELDS: Fields = &[];
 
     fn key(&self) -> String {
         self.0.to_string()

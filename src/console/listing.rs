@@ -6,7 +6,7 @@ use maud::{Markup, html};
 use serde_json::Value;
 use tokio::task::yield_now;
 
-use crate::actions::pages::{Choice, Cursor, Filter, Sort, Wanted};
+use crate::actions::pages::{Cursor, CursorVersion, FieldPath, FieldType, FieldValue, Filter, RowOrder, Sort, SortKey};
 
 use super::fields::link;
 use super::request::Call;
@@ -15,6 +15,8 @@ use super::request::Call;
 const ROWS: usize = 50;
 /// After so many records others get their turn.
 const RECORDS: usize = 1024;
+/// Only so many characters of a text decide the order. This keeps the link to the next page short.
+const SORTED_CHARS: usize = 100;
 /// What the links of a list keep of the address of its page.
 const KEPT: [&str; 5] = ["service", "name", "tab", "node", FIND];
 /// What is written into the field that finds rows.
@@ -22,10 +24,13 @@ const FIND: &str = "find";
 const SORT: &str = "sort";
 const AFTER: &str = "after";
 
+/// The names and types of fields.
+pub type Fields = &'static [(&'static str, FieldType)];
+
 /// A row of a list that has pages.
 pub trait Row {
     /// By these fields people can order and filter the list. The API calls them so, too.
-    const FIELDS: &[&str];
+    const FIELDS: Fields;
 
     /// The name that no other row has.
     fn key(&self) -> String;
@@ -53,31 +58,42 @@ impl<T: Row> Listing<T> {
         rows: impl FnOnce(&str, &'c str) -> I,
     ) -> Self {
         let (find, after) = (call.query.get(FIND), call.query.get(AFTER));
-        let filter = Filter::parse(find).filter(|filter| filter.fields().all(is_known::<T>));
+        let filter = Filter::parse(find).and_then(|filter| filter.compile(field_type::<T>).ok());
         let words = if filter.is_some() { "" } else { find };
-        let sort =
-            Some(Sort::parse(call.query.get(SORT))).filter(|sort| is_known::<T>(&sort.field));
-        // Older bookmarks have the key itself.
-        let behind = || Some(Cursor::behind(after)).filter(|_| !after.is_empty() && sort.is_none());
-        let wanted = Wanted {
-            limit: 2 * ROWS,
-            cursor: Cursor::read(after).or_else(behind),
-            sort: sort.clone(),
-            filter: filter.unwrap_or_default(),
+        let filter = filter.unwrap_or_default();
+        let sort = Some(Sort::parse(call.query.get(SORT)));
+        let sort = sort.filter(|sort| sort.check(field_type::<T>).is_ok());
+        let cursor = Cursor::read(after);
+        let version = CursorVersion::of(&call.state, cursor.as_ref(), sort.is_some());
+        let order = sort.as_ref().map(|sort| RowOrder::new(sort, version));
+        let (start, lower_bound) = match (&order, &cursor) {
+            (Some(order), Some(cursor)) => ("", cursor.lower_bound(order)),
+            (Some(_), None) => ("", Vec::new()),
+            (None, Some(cursor)) => (cursor.key.as_str(), Vec::new()),
+            // Older bookmarks have the key itself.
+            (None, None) => (after, Vec::new()),
         };
-        let mut chosen = Choice::new(&wanted, true);
-        let start = wanted.cursor.as_ref().filter(|_| sort.is_none());
-        let rows = rows(start.map_or("", |cursor| &cursor.key), words);
+        let mut found: Vec<(SortKey, T)> = Vec::new();
         // In another order rows move all the time. So such a list stays as it was opened.
         if !(call.is_update && sort.is_some()) {
-            look(rows, |row| {
-                let fields = wanted.fields().map(base);
-                let fields = fields.map(|name| (name.to_owned(), row.field(call, name)));
-                chosen.add(row.key(), &Value::Object(fields.collect()), row)
+            look(rows(start, words), |row| {
+                if !filter.matches(|path| value(call, &row, path)) {
+                    return false;
+                }
+                let Some(order) = &order else {
+                    found.push((SortKey::default(), row));
+                    return found.len() == 2 * ROWS;
+                };
+                let key = sort_key(call, &row, order);
+                if key.as_bytes() > lower_bound.as_slice() {
+                    let position = found.partition_point(|(other, _)| *other < key);
+                    found.insert(position, (key, row));
+                    found.truncate(2 * ROWS);
+                }
+                false
             })
             .await;
         }
-        let (mut found, _) = chosen.finish();
         let spare = found.len().saturating_sub(ROWS);
         // Its updates have the rows of the next page, too: rows move there when new ones come.
         if !call.is_update {
@@ -85,10 +101,14 @@ impl<T: Row> Listing<T> {
         }
         let last = found.last().filter(|_| spare > 0 && !call.is_update);
         call.goes_on.set(call.goes_on.get() || last.is_some());
-        let next = last.map(|last| call.service().cursor(call.state.index, last.last(), ""));
+        let next = last.map(|(sort_key, row)| match &order {
+            Some(order) => Cursor::after_whole_sort_key(sort_key, order),
+            None => Cursor::after_key(&row.key(), CursorVersion::V1),
+        });
+        let next = next.map(|next| call.service().cursor_token(call.state.index, next, ""));
         Self {
             page,
-            rows: found.into_iter().map(|found| found.item).collect(),
+            rows: found.into_iter().map(|(_, row)| row).collect(),
             spare,
             sort,
             next,
@@ -139,13 +159,23 @@ impl<T: Row> Listing<T> {
     }
 }
 
-/// Without the key behind a point, such as that of a property.
-fn base(field: &str) -> &str {
-    field.split('.').next().unwrap_or(field)
+fn field_type<T: Row>(name: &str) -> Option<FieldType> {
+    let field = T::FIELDS.iter().find(|(own, _)| *own == name);
+    field.map(|(_, field_type)| *field_type)
 }
 
-fn is_known<T: Row>(field: &str) -> bool {
-    T::FIELDS.contains(&base(field))
+fn value(call: &Call, row: &impl Row, path: &FieldPath) -> FieldValue<'static> {
+    FieldValue::from_json(&row.field(call, &path.name), path.key.as_deref())
+}
+
+fn sort_key(call: &Call, row: &impl Row, order: &RowOrder) -> SortKey {
+    let value = match value(call, row, &order.field) {
+        FieldValue::Text(text) => FieldValue::Text(text.chars().take(SORTED_CHARS).collect()),
+        value => value,
+    };
+    let mut key = SortKey::default();
+    order.encode(&value, &row.key(), &mut key);
+    key
 }
 
 /// Takes the records that fit, until `take` says that it has enough. There may be millions.

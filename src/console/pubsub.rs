@@ -5,14 +5,15 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
 use crate::state::pubsub::{Address, Affiliation, Host, Item, Node, service};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row};
 use super::managed;
+use super::listing::{Fields, Listing, Row};
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;
@@ -24,7 +25,7 @@ pub const TAB: &str = "published";
 const OWNERS_MAX: usize = 3;
 
 impl Row for (&Arc<str>, &Arc<Node>) {
-    const FIELDS: &'static [&'static str] = &["name", "items", "size", "creationDate"];
+    const FIELDS: Fields = &[("name", FieldType::Text), ("items", FieldType::Integer), ("size", FieldType::Integer), ("creationDate", FieldType::UnixMillis)];
 
     fn key(&self) -> String {
         self.0.to_string()
@@ -42,7 +43,7 @@ impl Row for (&Arc<str>, &Arc<Node>) {
 }
 
 impl Row for &Arc<Item> {
-    const FIELDS: &'static [&'static str] = &["id", "size", "publicationDate"];
+    const FIELDS: Fields = &[("id", FieldType::Text), ("size", FieldType::Integer), ("publicationDate", FieldType::UnixMillis)];
 
     fn key(&self) -> String {
         self.number.to_string()

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
+use crate::actions::pages::FieldType;
 use crate::actions::people::Words;
 use crate::actions::rooms::{Affiliates, Form};
 use crate::base::jid::{Domain, Localpart};
@@ -12,23 +13,13 @@ use crate::state::rooms::{Address, Role, Room, Settings};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row, search};
+use super::listing::{Fields, Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{self, ago, count, number};
 
 impl Row for (&Localpart, &Arc<Room>) {
-    const FIELDS: &'static [&'static str] = &[
-        "roomName",
-        "naturalName",
-        "occupants",
-        "lastMessage",
-        "creationDate",
-        "membersOnly",
-        "moderated",
-        "persistent",
-        "publicRoom",
-    ];
+    const FIELDS: Fields = &[("roomName", FieldType::Text), ("naturalName", FieldType::Text), ("occupants", FieldType::Integer), ("lastMessage", FieldType::UnixMillis), ("creationDate", FieldType::UnixMillis), ("membersOnly", FieldType::Boolean), ("moderated", FieldType::Boolean), ("persistent", FieldType::Boolean), ("publicRoom", FieldType::Boolean)];
 
     fn key(&self) -> String {
         self.0.to_string()

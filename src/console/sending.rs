@@ -97,14 +97,16 @@ pub async fn show(call: Call, page: &Page, request: &HttpRequest, client: &Clien
 /// Renders a page. All pages of a list show the same moment.
 async fn moment(mut call: Call, page: &Page) -> (Call, Result<Shown, Fault>) {
     let cursor = Cursor::read(call.query.get("after"));
-    let kept = cursor.and_then(|cursor| call.service().moment(&cursor));
+    let kept = cursor.and_then(|cursor| call.service().snapshot_of(&cursor));
+    let is_pinned = kept.is_some();
     if let Some(moment) = kept {
         call.state = moment;
     }
     let shown = page.show(&call).await;
     if call.goes_on.get()
+        && !is_pinned
         && call.viewer.reads_only.is_none()
-        && let Some(moment) = call.service().new_moment(&call.state).await
+        && let Some(moment) = call.service().pin_snapshot(&call.state).await
     {
         call.state = moment;
         let shown = page.show(&call).await;

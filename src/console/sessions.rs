@@ -6,26 +6,20 @@ use maud::{Markup, html};
 use serde_json::Value;
 use uuid::Uuid;
 
+use crate::actions::pages::FieldType;
 use crate::base::jid::{Jid, Localpart};
 use crate::state::sessions::{Session, Show};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row, search};
+use super::listing::{Fields, Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;
 use super::words::{ago, count, number, time};
 
 impl Row for &Arc<Session> {
-    const FIELDS: &'static [&'static str] = &[
-        "username",
-        "resource",
-        "hostAddress",
-        "secure",
-        "creationDate",
-        "lastActionDate",
-    ];
+    const FIELDS: Fields = &[("username", FieldType::Text), ("resource", FieldType::Text), ("hostAddress", FieldType::Text), ("secure", FieldType::Boolean), ("creationDate", FieldType::UnixMillis), ("lastActionDate", FieldType::UnixMillis)];
 
     fn key(&self) -> String {
         self.jid.to_string()

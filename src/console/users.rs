@@ -5,6 +5,7 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
+use crate::actions::pages::FieldType;
 use crate::actions::credentials::is_admin;
 use crate::actions::people::Words;
 use crate::actions::users::Account;
@@ -15,21 +16,14 @@ use crate::state::users::User;
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::listing::{Listing, Row, search};
 use super::managed;
+use super::listing::{Fields, Listing, Row, search};
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{count, id, time};
 
 impl Row for (&Localpart, &Arc<User>) {
-    const FIELDS: &'static [&'static str] = &[
-        "username",
-        "name",
-        "email",
-        "creationDate",
-        "locked",
-        "properties",
-    ];
+    const FIELDS: Fields = &[("username", FieldType::Text), ("name", FieldType::Text), ("email", FieldType::Text), ("creationDate", FieldType::UnixMillis), ("locked", FieldType::Boolean), ("properties", FieldType::Properties)];
 
     fn key(&self) -> String {
         self.0.to_string()

@@ -7,9 +7,9 @@ use crate::actions::rooms::{GrantOptions, Named};
 use crate::state::Refusal;
 use crate::state::affiliations::Affiliation;
 
-use super::entities::AffiliationList;
+use super::entities::{Admins, AffiliationList, Format, Members, Outcasts, Owners};
 use super::request::error::{ApiError, Result, map};
-use super::request::{Answer, CREATED, Call, DONE};
+use super::request::{Answer, CREATED, Call, DONE, listing};
 use super::rooms::{common_error, named, room};
 
 const NOT_ALLOWED: &str = "NotAllowedException";
@@ -37,7 +37,16 @@ pub async fn list(call: Call) -> Result<Answer> {
     let (_, room) = room(&call, &state)?;
     let affiliates = room.affiliations.list(affiliation(list)).into_iter();
     let jids = affiliates.map(|who| who.jid(call.service.domain()));
-    Ok(call.bytes(list.encode(jids.collect(), call.accept)))
+    Ok(answer(list, jids.collect(), call.accept))
+}
+
+pub(super) fn answer(list: AffiliationList, jids: Vec<String>, format: Format) -> Answer {
+    match list {
+        AffiliationList::Owners => listing::buffered::<Owners>(format, jids),
+        AffiliationList::Admins => listing::buffered::<Admins>(format, jids),
+        AffiliationList::Members => listing::buffered::<Members>(format, jids),
+        AffiliationList::Outcasts => listing::buffered::<Outcasts>(format, jids),
+    }
 }
 
 /// `PUT /chatrooms/{roomName}/{affiliation}`

@@ -21,21 +21,19 @@ pub async fn list(call: Call) -> Result<Answer> {
     let most = call.service.config().limits.audit_entries;
     let mut query = query(&call.query, most)?;
     let mut before = None;
-    if let Some(start) = &call.start {
-        query.limit = start.most.unwrap_or(most).min(most);
-        before = start.key.parse().ok();
-        start.note_use();
+    if let Some(page) = &call.page {
+        query.limit = page.max_rows.unwrap_or(most).min(most);
+        before = page.after.as_ref().and_then(|key| key.parse().ok());
+    }
+    if before.is_some() {
+        query.offset = 0; // the first page has skipped these entries
     }
     let (state, limit) = (call.state().await?, query.limit);
     let read = call.service.audit_entries(&state, query, before).await?;
     let entries = read.map_err(|error| refused(&error, &call.path))?;
-    if let Some(start) = call.start.filter(|_| entries.len() == limit) {
-        start.note_cut();
-    }
-    Ok(listing::items::<AuditLog>(
-        call.accept,
-        entries.into_iter().map(entity),
-    ))
+    let has_more = entries.len() == limit;
+    let entries = entries.into_iter().map(entity);
+    Ok(listing::range::<AuditLog>(call.accept, entries, has_more))
 }
 
 /// `GET /hearth/v1/audit/verification`

@@ -24,7 +24,7 @@ const NAMELESS: &str = "groups";
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     Ok(listing::records::<Groups, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             piece.fill(state.groups.after(after), |name, group| {
                 Some(summary(name, group))
@@ -140,9 +140,7 @@ pub async fn of_user(call: Call) -> Result<Answer> {
     }
     let jid = call.service.jid(name);
     let groupnames = state.groups.of(&jid).map(ToString::to_string).collect();
-    Ok(call.entity(&UserGroups {
-        groupnames: Some(groupnames),
-    }))
+    Ok(listing::buffered::<UserGroups>(call.accept, groupnames))
 }
 
 /// `POST /users/{username}/groups`

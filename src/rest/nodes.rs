@@ -5,7 +5,7 @@ use crate::state::nodes::Member;
 
 use super::entities::{ClusterNode, ClusterNodes, Clustering, Date};
 use super::request::error::{ApiError, Result};
-use super::request::{Answer, Call};
+use super::request::{Answer, Call, listing};
 
 /// `GET /clustering/status`
 pub async fn status(call: Call) -> Result<Answer> {
@@ -31,7 +31,7 @@ pub async fn list(call: Call) -> Result<Answer> {
         .enumerate()
         .map(|(place, member)| entity(member, place == 0))
         .collect();
-    Ok(call.entity(&ClusterNodes { cluster_nodes }))
+    Ok(listing::buffered::<ClusterNodes>(call.accept, cluster_nodes))
 }
 
 /// `GET /clustering/nodes/{nodeId}`

@@ -9,7 +9,7 @@ use crate::state::rooms::{Address, GroupchatMessage, Occupant, Role, Room};
 
 use super::entities::{self, Occupants, Participant, Participants, RoomMessage, RoomMessages};
 use super::request::error::Result;
-use super::request::{Answer, Call};
+use super::request::{Answer, Call, listing};
 use super::rooms::room;
 
 /// The JID by which a room knows someone.
@@ -49,7 +49,7 @@ pub async fn participants(call: Call) -> Result<Answer> {
             role: Some(occupant.role.as_str().to_owned()),
         })
         .collect();
-    Ok(call.entity(&Participants { participants }))
+    Ok(listing::buffered::<Participants>(call.accept, participants))
 }
 
 /// `GET /chatrooms/{roomName}/occupants`
@@ -64,7 +64,7 @@ pub async fn occupants(call: Call) -> Result<Answer> {
             user_address: Some(occupant.session.to_string()),
         })
         .collect();
-    Ok(call.entity(&Occupants { occupants }))
+    Ok(listing::buffered::<Occupants>(call.accept, occupants))
 }
 
 /// `GET /chatrooms/{roomName}/chathistory`
@@ -76,7 +76,7 @@ pub async fn history(call: Call) -> Result<Answer> {
         .iter()
         .map(|said| message(&address, room, said))
         .collect();
-    Ok(call.entity(&RoomMessages { messages }))
+    Ok(listing::buffered::<RoomMessages>(call.accept, messages))
 }
 
 fn message(address: &Address, room: &Room, said: &GroupchatMessage) -> RoomMessage {

@@ -21,7 +21,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     );
     let only_weak = call.query.flag("withoutSha256");
     Ok(listing::records::<People, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             piece.fill(state.users.after(after), |name, user| {
                 let is_wanted = has_property(user)

@@ -23,7 +23,7 @@ pub async fn nodes(call: Call) -> Result<Answer> {
     }
     let account = account(&call, &host);
     Ok(listing::records::<PubSubNodes, Arc<str>>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             let nodes = state.pubsub.after(&host, after.map_or("", AsRef::as_ref));
             piece.fill(nodes, |name, node| {
@@ -40,7 +40,7 @@ pub async fn items(call: Call) -> Result<Answer> {
     let node = node.ok_or_else(|| no_node(&call))?;
     let account = account(&call, &address.host);
     Ok(listing::records::<PubSubItems, Arc<str>>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             let items = node.items();
             let last = items.iter().position(|item| Some(&item.id) == after);

@@ -10,7 +10,7 @@ use crate::state::rosters::Subscription;
 
 use super::entities::{Roster, RosterItem};
 use super::request::error::{ApiError, Result, map};
-use super::request::{Answer, CREATED, Call, DONE};
+use super::request::{Answer, CREATED, Call, DONE, listing};
 use super::users::{local, not_found, unknown};
 
 const CREATE: &str = "Could not create roster item";
@@ -26,7 +26,7 @@ pub async fn get(call: Call) -> Result<Answer> {
     let items = contacts(&state, &call.service.jid(&name))
         .map(entity)
         .collect();
-    Ok(call.entity(&Roster { items }))
+    Ok(listing::buffered::<Roster>(call.accept, items))
 }
 
 /// `POST /users/{username}/roster`

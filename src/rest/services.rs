@@ -6,7 +6,7 @@ use crate::state::services::MucService;
 
 use super::entities::{ChatService, ChatServices};
 use super::request::error::{ApiError, Result, map};
-use super::request::{Answer, CREATED, Call};
+use super::request::{Answer, CREATED, Call, listing};
 
 /// What is said about a service of which nothing was said.
 const DESCRIPTION: &str = "Public Chatrooms";
@@ -21,7 +21,7 @@ pub async fn list(call: Call) -> Result<Answer> {
         .map(|(_, service)| entity(service))
         .collect();
     services.sort_by(|a, b| a.service_name.cmp(&b.service_name));
-    Ok(call.entity(&ChatServices { services }))
+    Ok(listing::buffered::<ChatServices>(call.accept, services))
 }
 
 /// `POST /chatservices`

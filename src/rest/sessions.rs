@@ -13,7 +13,7 @@ use super::request::{Answer, Call, DONE, listing};
 pub async fn list(call: Call) -> Result<Answer> {
     let (state, here) = (call.state().await?, call.service.parts.node);
     Ok(listing::records::<Sessions, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             let sessions = state.sessions.after(after);
             piece.fill(
@@ -38,7 +38,7 @@ pub async fn of_user(call: Call) -> Result<Answer> {
             .collect(),
         None => Vec::new(),
     };
-    Ok(call.entity(&Sessions { sessions }))
+    Ok(listing::buffered::<Sessions>(call.accept, sessions))
 }
 
 /// `DELETE /sessions/{username}`

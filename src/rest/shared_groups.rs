@@ -12,7 +12,7 @@ use crate::state::groups::{Group, Sharing};
 pub async fn list(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     Ok(listing::records::<SharedGroups, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             piece.fill(state.groups.after(after), |name, group| {
                 Some(entity(name, group, summary(name, group)))

@@ -39,7 +39,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     let wanted = wanted(&call);
     let is_search = call.query.get("search").is_some();
     Ok(listing::records::<Users, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             if !is_search {
                 prefetch(state.users.after(after));

@@ -21,6 +21,7 @@ mod lists;
 mod load;
 mod million;
 mod moving;
+mod pagination;
 mod phones;
 mod publishing;
 mod reads;
@@ -86,6 +87,9 @@ pub fn run(plan: &Plan) {
     }
     if plan.wants("lists") {
         lists::measure(plan, &mut table);
+    }
+    if plan.wants("pagination") {
+        pagination::measure(plan, &mut table);
     }
     if plan.wants("write") {
         writes::measure(plan, &mut table);

@@ -1,8 +1,9 @@
 //! `make bench`: measures the optimised build of `hearth` and prints a table.
 //!
 //! `bench [MEASURE…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`;
-//! measures are `get`, `lists`, `write`, `create`, `million`, `backup`, `xmpp`, `logins`; none named is
-//! all of these. Of readers of the feed: `changes`. Of clients: `publish`, `files`, `entries`. Of moving in:
+//! measures are `get`, `lists`, `pagination`, `write`, `create`, `million`, `backup`, `xmpp`, `logins`;
+//! none named is all of these.
+//! Of readers of the feed: `changes`. Of clients: `publish`, `files`, `entries`. Of moving in:
 //! `import`, `directory`, `jobs`. Of a cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`; of
 //! its clients: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`. Beside the release in
 //! `HEARTH_BEFORE`: `releases`.

@@ -1,7 +1,7 @@
 //! Lists of a room's affiliates.
 
 use super::describe::{list, readable};
-use super::entity::{Format, Readable, encode};
+use super::entity::{Format, Readable};
 use super::read::{BadBody, Limits};
 
 list! {
@@ -71,26 +71,6 @@ impl AffiliationList {
             Self::Admins => "admin",
             Self::Members => "member",
             Self::Outcasts => "outcast",
-        }
-    }
-
-    /// The bytes of this list.
-    pub fn encode(self, jids: Vec<String>, format: Format) -> Vec<u8> {
-        match self {
-            Self::Owners => encode(&Owners { owners: Some(jids) }, format),
-            Self::Admins => encode(&Admins { admins: Some(jids) }, format),
-            Self::Members => encode(
-                &Members {
-                    members: Some(jids),
-                },
-                format,
-            ),
-            Self::Outcasts => encode(
-                &Outcasts {
-                    outcasts: Some(jids),
-                },
-                format,
-            ),
         }
     }
 

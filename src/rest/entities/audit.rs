@@ -14,7 +14,7 @@ entity! {
         /// What was done.
         summary: Option<String> => element("summary"),
         /// When, in seconds since the epoch.
-        timestamp: i64 => element("timestamp"),
+        timestamp: i64 => element("timestamp").unix_seconds(),
         /// Who did it.
         username: Option<String> => element("username"),
     }

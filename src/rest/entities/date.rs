@@ -1,9 +1,10 @@
 //! Dates: milliseconds since the epoch inside, `xs:dateTime` in XML, a number in JSON.
 
-use chrono::{DateTime, Datelike, NaiveDate, NaiveDateTime, NaiveTime, Timelike};
+use chrono::{DateTime, Datelike, Timelike};
 
 use super::json::Json;
 use super::read::Expected;
+use crate::base::iso_date::parse_iso;
 
 /// A point in time, in milliseconds since 1970-01-01T00:00:00Z.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,16 +79,6 @@ fn any(text: &str) -> Option<Date> {
         .or_else(rfc1123)
 }
 
-/// A day, or a day with a time in this format. The zone may be missing.
 fn iso(text: &str, time: &str) -> Option<Date> {
-    if let Ok(date) = DateTime::parse_from_str(text, &format!("%Y-%m-%dT{time}%#z")) {
-        return Some(Date(date.timestamp_millis()));
-    }
-    let local = NaiveDateTime::parse_from_str(text, &format!("%Y-%m-%dT{time}")).ok();
-    let midnight = || {
-        let day = NaiveDate::parse_from_str(text, "%Y-%m-%d").ok()?;
-        Some(day.and_time(NaiveTime::MIN))
-    };
-    let date = local.or_else(midnight)?;
-    Some(Date(date.and_utc().timestamp_millis()))
+    parse_iso(text, time).map(Date)
 }

@@ -75,7 +75,9 @@ macro_rules! entity {
         }
 
         const _: () = {
+            use $crate::actions::pages::{FieldType, FieldValue};
             use $crate::rest::entities::entity::Entity;
+            use $crate::rest::entities::field::{Field, Selection};
             use $crate::rest::entities::json::{JsonWriter, Node};
             use $crate::rest::entities::place::Place;
             use $crate::rest::entities::read::FieldError;
@@ -97,16 +99,34 @@ macro_rules! entity {
                 const NAME: &'static str = stringify!($name);
                 const PLACES: &'static [Place] = &[$(places::$field),*];
 
-                fn write_xml_as(&self, name: &str, out: &mut XmlWriter) {
+                fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter) {
                     out.open(name);
-                    $(self.$field.write_xml(&places::$field, out);)*
+                    $(if fields.has(places::$field.name) {
+                        self.$field.write_xml(&places::$field, out);
+                    })*
                     out.close(name);
                 }
 
-                fn write_json(&self, out: &mut JsonWriter) {
+                fn write_json_fields(&self, fields: Selection, out: &mut JsonWriter) {
                     out.begin_object();
-                    $(self.$ordered.write_json(&places::$ordered, out);)*
+                    $(if fields.has(places::$ordered.name) {
+                        self.$ordered.write_json(&places::$ordered, out);
+                    })*
                     out.end_object();
+                }
+
+                fn field_type(name: &str) -> Option<FieldType> {
+                    $(if name == places::$field.name {
+                        return places::$field.field_type.or(Some(<$type as Field>::TYPE));
+                    })*
+                    None
+                }
+
+                fn field_value(&self, name: &str, key: Option<&str>) -> FieldValue<'_> {
+                    $(if name == places::$field.name {
+                        return Field::value(&self.$field, key);
+                    })*
+                    FieldValue::Null
                 }
 
                 fn read_xml(element: &Element) -> Result<Self, FieldError> {

@@ -4,10 +4,12 @@
 use serde_json::Value;
 
 use super::encoding;
+use super::field::Selection;
 use super::json::{self, Json, JsonWriter, Node};
 use super::place::Place;
 use super::read::{BadBody, FieldError, Limits};
 use super::xml::{self, Element, XmlWriter};
+use crate::actions::pages::{FieldType, FieldValue};
 
 /// The two representations the API speaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,10 +41,14 @@ pub trait Entity: Default {
     /// Its fields, in the order of XML.
     const PLACES: &'static [Place];
 
-    /// Writes it as an element called `name`.
-    fn write_xml_as(&self, name: &str, out: &mut XmlWriter);
-    /// Writes it as an object.
-    fn write_json(&self, out: &mut JsonWriter);
+    /// Writes the selected fields as an element called `name`.
+    fn write_xml_fields(&self, name: &str, fields: Selection, out: &mut XmlWriter);
+    /// Writes the selected fields as an object.
+    fn write_json_fields(&self, fields: Selection, out: &mut JsonWriter);
+    /// The type of a field, for filters and sort orders.
+    fn field_type(name: &str) -> Option<FieldType>;
+    /// The value of a field. With `key`, the value of that property.
+    fn field_value(&self, name: &str, key: Option<&str>) -> FieldValue<'_>;
     /// Reads its fields from an element, whatever its name. Unknown elements are ignored.
     fn read_xml(element: &Element) -> Result<Self, FieldError>;
     /// Reads its fields from an object. Unknown keys are ignored.
@@ -52,7 +58,12 @@ pub trait Entity: Default {
 
     /// Writes it as root element.
     fn write_xml(&self, out: &mut XmlWriter) {
-        self.write_xml_as(Self::XML_ROOT, out);
+        self.write_xml_fields(Self::XML_ROOT, Selection::ALL, out);
+    }
+
+    /// Writes it as an object.
+    fn write_json(&self, out: &mut JsonWriter) {
+        self.write_json_fields(Selection::ALL, out);
     }
 
     /// A reference to its schema.

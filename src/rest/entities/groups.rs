@@ -10,9 +10,9 @@ entity! {
         /// What the group is for.
         description: Option<String> => element("description"),
         /// Members who lead the group, as bare JIDs.
-        admins: Option<Vec<String>> => wrapped("admins", "admin"),
+        admins: Option<Vec<String>> => wrapped("admins", "admin").unlisted(),
         /// Members who do not, as bare JIDs.
-        members: Option<Vec<String>> => wrapped("members", "member"),
+        members: Option<Vec<String>> => wrapped("members", "member").unlisted(),
         /// Whether the group is in the rosters of its members.
         shared: Option<bool> => element("shared").or("isshared"),
     }
@@ -35,9 +35,9 @@ entity! {
         /// What the group is for.
         description: Option<String> => element("description"),
         /// Members who lead the group, as bare JIDs.
-        admins: Option<Vec<String>> => wrapped("admins", "admin"),
+        admins: Option<Vec<String>> => wrapped("admins", "admin").unlisted(),
         /// Members who do not, as bare JIDs.
-        members: Option<Vec<String>> => wrapped("members", "member"),
+        members: Option<Vec<String>> => wrapped("members", "member").unlisted(),
         /// Whether the group is in the rosters of its members.
         shared: Option<bool> => element("shared"),
         /// What a shared group is called in rosters; its name unless given.

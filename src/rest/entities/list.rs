@@ -5,19 +5,28 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 use super::entity::Entity;
+use super::field::Selection;
 use super::json::{Json, JsonWriter, Node};
 use super::place::{Form, Place};
 use super::read::{self, Expected, FieldError};
 use super::schema;
 use super::shape::{Scalar, Shape, unexpected};
 use super::xml::{Element, XmlWriter};
+use crate::actions::pages::{FieldType, FieldValue};
 
 /// What a list holds: strings or entities.
 pub trait Item: Sized {
+    /// The type of a field that is a list of such items.
+    const LIST_TYPE: FieldType;
+
     /// Writes the item as an element called `name`.
-    fn write_xml_item(&self, name: &str, out: &mut XmlWriter);
+    fn write_xml_item(&self, name: &str, fields: Selection, out: &mut XmlWriter);
     /// Writes the item as a JSON value.
-    fn write_json_item(&self, out: &mut JsonWriter);
+    fn write_json_item(&self, fields: Selection, out: &mut JsonWriter);
+    /// The type of a field. A string has no fields, so every name refers to the string itself.
+    fn item_field_type(name: &str) -> Option<FieldType>;
+    /// The value of a field. With `key`, the value of that property.
+    fn item_field(&self, name: &str, key: Option<&str>) -> FieldValue<'_>;
     /// Reads the item from its element.
     fn read_xml_item(element: &Element) -> Result<Self, FieldError>;
     /// Reads the item from a JSON value.
@@ -32,12 +41,22 @@ pub trait Item: Sized {
 macro_rules! text {
     ($type:ty) => {
         impl Item for $type {
-            fn write_xml_item(&self, name: &str, out: &mut XmlWriter) {
+            const LIST_TYPE: FieldType = FieldType::TextList;
+
+            fn write_xml_item(&self, name: &str, _: Selection, out: &mut XmlWriter) {
                 out.element(name, self);
             }
 
-            fn write_json_item(&self, out: &mut JsonWriter) {
+            fn write_json_item(&self, _: Selection, out: &mut JsonWriter) {
                 out.string(self);
+            }
+
+            fn item_field_type(_: &str) -> Option<FieldType> {
+                Some(FieldType::Text)
+            }
+
+            fn item_field(&self, _: &str, _: Option<&str>) -> FieldValue<'_> {
+                FieldValue::Text(Cow::Borrowed(self))
             }
 
             fn read_xml_item(element: &Element) -> Result<Self, FieldError> {
@@ -81,12 +100,23 @@ fn read_text(place: &Place, node: &Node) -> Result<String, FieldError> {
 }
 
 impl<E: Entity> Item for E {
-    fn write_xml_item(&self, name: &str, out: &mut XmlWriter) {
-        self.write_xml_as(name, out);
+    /// The only entities that are nested in the rows of a list are properties.
+    const LIST_TYPE: FieldType = FieldType::Properties;
+
+    fn write_xml_item(&self, name: &str, fields: Selection, out: &mut XmlWriter) {
+        self.write_xml_fields(name, fields, out);
     }
 
-    fn write_json_item(&self, out: &mut JsonWriter) {
-        self.write_json(out);
+    fn write_json_item(&self, fields: Selection, out: &mut JsonWriter) {
+        self.write_json_fields(fields, out);
+    }
+
+    fn item_field_type(name: &str) -> Option<FieldType> {
+        E::field_type(name)
+    }
+
+    fn item_field(&self, name: &str, key: Option<&str>) -> FieldValue<'_> {
+        self.field_value(name, key)
     }
 
     fn read_xml_item(element: &Element) -> Result<Self, FieldError> {
@@ -117,7 +147,7 @@ fn write_xml<T: Item>(items: &[T], place: &Place, out: &mut XmlWriter) {
     }
     items
         .iter()
-        .for_each(|item| item.write_xml_item(place.item(), out));
+        .for_each(|item| item.write_xml_item(place.item(), Selection::ALL, out));
     if wrapper {
         out.close(place.name);
     }
@@ -126,7 +156,7 @@ fn write_xml<T: Item>(items: &[T], place: &Place, out: &mut XmlWriter) {
 fn write_json<T: Item>(items: &[T], place: &Place, out: &mut JsonWriter) {
     out.key(place.name);
     out.begin_list();
-    items.iter().for_each(|item| item.write_json_item(out));
+    items.iter().for_each(|item| item.write_json_item(Selection::ALL, out));
     out.end_list();
 }
 

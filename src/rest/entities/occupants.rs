@@ -58,7 +58,7 @@ entity! {
         /// What was said.
         body: Option<String> => element("body"),
         /// When, as text: in UTC and with milliseconds in both formats.
-        delay_stamp: Option<String> => element("delay_stamp"),
+        delay_stamp: Option<String> => element("delay_stamp").iso_date(),
         /// The real JID of who said it.
         delay_from: Option<String> => element("delay_from"),
     }

@@ -2,6 +2,7 @@
 
 use super::json::{Json, Node};
 use super::xml::Element;
+use crate::actions::pages::FieldType;
 
 /// The form a field takes in XML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Place {
     pub alias: Option<&'static str>,
     /// Whether `true` and `false` in JSON are words here.
     pub booleans: bool,
+    /// The type for filters and sort orders, if the Rust type of the field does not tell it.
+    pub field_type: Option<FieldType>,
 }
 
 /// A field that is an attribute in XML.
@@ -36,6 +39,7 @@ pub const fn attribute(name: &'static str) -> Place {
         form: Form::Attribute,
         alias: None,
         booleans: false,
+        field_type: None,
     }
 }
 
@@ -46,6 +50,7 @@ pub const fn element(name: &'static str) -> Place {
         form: Form::Element,
         alias: None,
         booleans: false,
+        field_type: None,
     }
 }
 
@@ -56,6 +61,7 @@ pub const fn wrapped(name: &'static str, item: &'static str) -> Place {
         form: Form::Wrapped(item),
         alias: None,
         booleans: false,
+        field_type: None,
     }
 }
 
@@ -66,6 +72,7 @@ pub const fn bare(name: &'static str, item: &'static str) -> Place {
         form: Form::Bare(item),
         alias: None,
         booleans: false,
+        field_type: None,
     }
 }
 
@@ -82,6 +89,28 @@ impl Place {
     pub const fn of_any_type(self) -> Self {
         Self {
             booleans: true,
+            ..self
+        }
+    }
+
+    /// The same, for a number that is a date in seconds.
+    pub const fn unix_seconds(self) -> Self {
+        self.typed(FieldType::UnixSeconds)
+    }
+
+    /// The same, for a text that is a date.
+    pub const fn iso_date(self) -> Self {
+        self.typed(FieldType::IsoDate)
+    }
+
+    /// The same, for a field that lists leave out.
+    pub const fn unlisted(self) -> Self {
+        self.typed(FieldType::Unlisted)
+    }
+
+    const fn typed(self, field_type: FieldType) -> Self {
+        Self {
+            field_type: Some(field_type),
             ..self
         }
     }

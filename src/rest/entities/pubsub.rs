@@ -43,7 +43,7 @@ entity! {
         /// When it was published.
         publication_date: Option<Date> => element("publicationDate"),
         /// The XML element that was published, as text.
-        payload: Option<Cow<'a, str>> => element("payload"),
+        payload: Option<Cow<'a, str>> => element("payload").unlisted(),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::marker::PhantomData;
 
 use super::entity::{Entity, Format};
+use super::field::Selection;
 use super::json::JsonWriter;
 use super::list::Item;
 use super::place::Place;
@@ -52,8 +53,8 @@ impl<L: List> ListWriter<L> {
 
     pub fn item(&mut self, item: &L::Item<'_>) {
         match &mut self.out {
-            Writer::Xml(out) => item.write_xml_item(L::ITEMS.item(), out),
-            Writer::Json(out) => item.write_json_item(out),
+            Writer::Xml(out) => item.write_xml_item(L::ITEMS.item(), Selection::ALL, out),
+            Writer::Json(out) => item.write_json_item(Selection::ALL, out),
         }
     }
 

@@ -19,7 +19,7 @@ entity! {
         /// An email address.
         email: Option<Cow<'a, str>> => element("email"),
         /// The password; taken, never told.
-        password: Option<Secret> => element("password"),
+        password: Option<Secret> => element("password").unlisted(),
         /// Free key and value pairs.
         properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
     }

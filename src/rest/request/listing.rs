@@ -1,10 +1,9 @@
-//! Answers with a list, however long it is.
+//! Lists of entities, however long they are.
 //!
 //! A short list is one piece with a `Content-Length`. A long one is written while it is sent, so it
 //! costs no memory of its own, and other requests get their turn between two pieces.
 
-use std::cell::Cell;
-use std::rc::Rc;
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
@@ -12,21 +11,26 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 
 use super::Answer;
+use super::rows::{Rows, Visitor};
+use crate::actions::pages::FieldType;
 use crate::base::jid::{Jid, Localpart};
-use crate::rest::entities::{Format, List, ListWriter};
+use crate::rest::entities::{Format, Item, Layout, List, ListWriter};
 
 /// A piece is sent when it has this many bytes.
 const PIECE: usize = 32 * 1024;
-/// A piece is sent when so many records were looked at, wanted or not.
+/// A piece ends when so many records were looked at, wanted or not.
 const RECORDS: usize = 1024;
 
-/// What a piece of a list is written to.
-pub struct Piece<'w, L> {
-    writer: &'w mut ListWriter<L>,
+/// Receives the next rows of a list.
+pub enum Piece<'p, L> {
+    /// Encodes them, for the whole list.
+    Encode(&'p mut ListWriter<L>),
+    /// Passes them on, for a page.
+    Visit(&'p mut Visitor<'p>),
 }
 
 impl<L: List> Piece<'_, L> {
-    /// Writes the `item` of each record, if it has one, until the piece is full. The key of the
+    /// Takes the `item` of each record, if it has one, until the piece is full. The key of the
     /// last record is where the next piece goes on; there is none at the end of the list.
     pub fn fill<'r, K: Clone + 'r, V>(
         &mut self,
@@ -34,10 +38,14 @@ impl<L: List> Piece<'_, L> {
         item: impl Fn(&'r K, V) -> Option<L::Item<'r>>,
     ) -> Option<K> {
         for (count, (key, value)) in records.enumerate() {
-            if let Some(item) = item(key, value) {
-                self.writer.item(&item);
-            }
-            if count + 1 == RECORDS || self.writer.buffered() >= PIECE {
+            let has_room = item(key, value).is_none_or(|item| match self {
+                Self::Encode(writer) => {
+                    writer.item(&item);
+                    writer.buffered() < PIECE
+                }
+                Self::Visit(visit) => visit(&item),
+            });
+            if !has_room || count + 1 == RECORDS {
                 return Some(key.clone());
             }
         }
@@ -45,83 +53,7 @@ impl<L: List> Piece<'_, L> {
     }
 }
 
-/// A list that is being sent.
-struct Sending<L, K, F> {
-    /// Gone once the list is finished.
-    writer: Option<ListWriter<L>>,
-    after: Option<K>,
-    fill: F,
-}
-
-impl<L: List, K, F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K>> Sending<L, K, F> {
-    /// The next piece, which is empty where no record was wanted.
-    fn next(&mut self) -> Option<Bytes> {
-        let mut writer = self.writer.take()?;
-        let mut piece = Piece {
-            writer: &mut writer,
-        };
-        self.after = (self.fill)(self.after.as_ref(), &mut piece);
-        if self.after.is_none() {
-            return Some(writer.finish().into());
-        }
-        let bytes = writer.take();
-        self.writer = Some(writer);
-        Some(bytes.into())
-    }
-
-    /// The next piece that is not empty, after other requests had their turn.
-    async fn next_in_turn(&mut self) -> Option<Bytes> {
-        loop {
-            tokio::task::yield_now().await;
-            let bytes = self.next()?;
-            if !bytes.is_empty() {
-                return Some(bytes);
-            }
-        }
-    }
-}
-
-/// Where a list begins, if a client reads it in pages.
-#[derive(Clone, Debug)]
-pub struct Start {
-    /// The last item of the page before. Empty for the first page.
-    pub key: Rc<str>,
-    /// How many items are needed at most.
-    pub most: Option<usize>,
-    is_used: Rc<Cell<bool>>,
-    was_cut: Rc<Cell<bool>>,
-}
-
-impl Start {
-    pub fn new(key: &str, most: Option<usize>) -> Self {
-        Self {
-            key: key.into(),
-            most,
-            is_used: Rc::default(),
-            was_cut: Rc::default(),
-        }
-    }
-
-    /// Says that the list begins behind this item.
-    pub fn note_use(&self) {
-        self.is_used.set(true);
-    }
-
-    /// Says that the list may go on behind its end.
-    pub fn note_cut(&self) {
-        self.was_cut.set(true);
-    }
-
-    pub fn is_used(&self) -> bool {
-        self.is_used.get()
-    }
-
-    pub fn was_cut(&self) -> bool {
-        self.was_cut.get()
-    }
-}
-
-/// What is behind an item of a list, by the text that names it.
+/// A key at which a list can resume.
 pub trait Resume: Sized {
     fn resume(key: &str) -> Option<Self>;
 }
@@ -144,72 +76,160 @@ impl Resume for Arc<str> {
     }
 }
 
-/// These lists always begin at the beginning.
+/// These lists have no index.
 impl Resume for () {
     fn resume(_: &str) -> Option<Self> {
         None
     }
 }
 
-/// How a list is wanted.
-pub struct Listing {
-    pub format: Format,
-    pub start: Option<Start>,
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// The whole list, which is streamed if it is long.
+    Streamed,
+    /// The whole list, which is sent in one piece.
+    Buffered,
+    /// Only the rows of the request's `PageRange`.
+    Range { has_more: bool },
 }
 
-impl From<Format> for Listing {
-    fn from(format: Format) -> Self {
-        Self {
-            format,
-            start: None,
+struct Records<L, K, F> {
+    format: Format,
+    source: Source,
+    after: Option<K>,
+    is_finished: bool,
+    fill: F,
+    list: PhantomData<fn() -> L>,
+}
+
+impl<L: List, K, F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K>> Records<L, K, F> {
+    /// Fills one piece. Returns false at the end of the list.
+    fn advance(&mut self, mut piece: Piece<L>) -> bool {
+        if !self.is_finished {
+            self.after = (self.fill)(self.after.as_ref(), &mut piece);
+            self.is_finished = self.after.is_none();
+        }
+        !self.is_finished
+    }
+
+    /// The next bytes that are not empty, and the writer unless they are the last.
+    async fn next_piece(&mut self, mut writer: ListWriter<L>) -> (Bytes, Option<ListWriter<L>>) {
+        loop {
+            tokio::task::yield_now().await;
+            if !self.advance(Piece::Encode(&mut writer)) {
+                return (writer.finish().into(), None);
+            }
+            if writer.buffered() > 0 {
+                return (writer.take().into(), Some(writer));
+            }
         }
     }
 }
 
-/// Answers with the list that `fill` writes, piece by piece. It is given the key at which the last
-/// piece ended.
-pub fn records<L: List + 'static, K: Resume + 'static>(
-    listing: impl Into<Listing>,
-    fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
-) -> Answer {
-    let Listing { format, start } = listing.into();
-    let content_type = format.content_type();
-    let after = start.as_ref().and_then(|start| {
-        let after = K::resume(&start.key)?;
-        start.note_use();
-        Some(after)
-    });
-    let mut sending = Sending {
-        writer: Some(ListWriter::new(format)),
-        after,
-        fill,
-    };
-    let first = sending.next().unwrap_or_default();
-    if sending.writer.is_none() {
-        return Answer::Body {
-            status: StatusCode::OK,
-            content_type,
-            bytes: first,
-        };
+impl<L, K, F> Rows for Records<L, K, F>
+where
+    L: List + 'static,
+    K: Resume + 'static,
+    F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
+{
+    fn layout(&self) -> Layout {
+        Layout::of::<L>(self.format)
     }
-    let others = stream::unfold(sending, async |mut sending| {
-        let bytes = sending.next_in_turn().await?;
-        Some((bytes, sending))
-    });
-    Answer::Stream {
-        content_type,
-        pieces: stream::iter([first]).chain(others).boxed_local(),
+
+    fn field_type(&self, name: &str) -> Option<FieldType> {
+        <L::Item<'static> as Item>::item_field_type(name)
+    }
+
+    fn seek(&mut self, key: &str) -> bool {
+        self.after = K::resume(key);
+        self.after.is_some() || matches!(self.source, Source::Range { .. })
+    }
+
+    fn scan(&mut self, visit: &mut Visitor) -> bool {
+        self.advance(Piece::Visit(visit))
+    }
+
+    fn is_partial(&self) -> bool {
+        self.source == Source::Range { has_more: true }
+    }
+
+    fn into_answer(mut self: Box<Self>) -> Answer {
+        let content_type = self.format.content_type();
+        let mut writer = ListWriter::new(self.format);
+        while self.advance(Piece::Encode(&mut writer)) && self.source == Source::Buffered {}
+        if self.is_finished {
+            return Answer::Body {
+                status: StatusCode::OK,
+                content_type,
+                bytes: writer.finish().into(),
+            };
+        }
+        let first = Bytes::from(writer.take());
+        let others = stream::unfold((self, Some(writer)), |(mut records, writer)| async move {
+            let (bytes, writer) = records.next_piece(writer?).await;
+            Some((bytes, (records, writer)))
+        });
+        Answer::Stream {
+            content_type,
+            pieces: stream::iter([first]).chain(others).boxed_local(),
+        }
     }
 }
 
-/// Answers with a list of these items.
-pub fn items<L: List + 'static>(
+fn answer<L: List + 'static, K: Resume + 'static>(
     format: Format,
+    source: Source,
+    fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
+) -> Answer {
+    Answer::List(Box::new(Records::<L, K, _> {
+        format,
+        source,
+        after: None,
+        is_finished: false,
+        fill,
+        list: PhantomData,
+    }))
+}
+
+fn from_iterator<L: List + 'static>(
+    format: Format,
+    source: Source,
     mut items: impl Iterator<Item = L::Item<'static>> + 'static,
 ) -> Answer {
-    records(format, move |_, piece: &mut Piece<L>| {
+    answer(format, source, move |_, piece: &mut Piece<L>| {
         piece.fill(items.by_ref().map(|item| (&(), item)), |(), item| {
             Some(item)
         })
     })
+}
+
+/// The list that `fill` produces, piece by piece. It is given the key at which the last piece or
+/// page ended.
+pub fn records<L: List + 'static, K: Resume + 'static>(
+    format: Format,
+    fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,
+) -> Answer {
+    answer(format, Source::Streamed, fill)
+}
+
+/// A list of these items.
+pub fn items<L: List + 'static>(
+    format: Format,
+    items: impl Iterator<Item = L::Item<'static>> + 'static,
+) -> Answer {
+    from_iterator::<L>(format, Source::Streamed, items)
+}
+
+/// A list that is in memory, and is always sent with a `Content-Length`.
+pub fn buffered<L: List + 'static>(format: Format, items: Vec<L::Item<'static>>) -> Answer {
+    from_iterator::<L>(format, Source::Buffered, items.into_iter())
+}
+
+/// The items that a handler has loaded for the `PageRange` of its call.
+pub fn range<L: List + 'static>(
+    format: Format,
+    items: impl Iterator<Item = L::Item<'static>> + 'static,
+    has_more: bool,
+) -> Answer {
+    from_iterator::<L>(format, Source::Range { has_more }, items)
 }

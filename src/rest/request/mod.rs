@@ -5,6 +5,7 @@ pub mod error;
 pub mod listing;
 pub mod negotiation;
 pub mod path;
+pub mod rows;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -27,7 +28,7 @@ use error::{ApiError, Result};
 use path::Query;
 
 pub use deadline::Deadline;
-use listing::{Listing, Start};
+use rows::{PageRange, Rows};
 
 /// Headers that a handler adds to its answer.
 #[derive(Clone, Debug, Default)]
@@ -70,8 +71,8 @@ pub struct Call {
     pub headers: Headers,
     /// The state that the answer must show, if it has an entity tag or is one of several pages.
     pub read: Option<Arc<State>>,
-    /// Where a list begins.
-    pub start: Option<Start>,
+    /// Set if the client wants one page of a list.
+    pub page: Option<PageRange>,
     /// The log index of the first state that the handler has read.
     pub shown: Rc<Cell<Option<u64>>>,
     /// If the client wants server-sent events.
@@ -138,25 +139,12 @@ impl Call {
         Ok(state)
     }
 
-    /// How the list is wanted that the call asks for.
-    pub fn list(&self) -> Listing {
-        Listing {
-            format: self.accept,
-            start: self.start.clone(),
-        }
-    }
-
     /// 200 with an entity.
     pub fn entity(&self, entity: &impl Entity) -> Answer {
-        self.bytes(entities::encode(entity, self.accept))
-    }
-
-    /// 200 with an entity that is encoded already.
-    pub fn bytes(&self, bytes: Vec<u8>) -> Answer {
         Answer::Body {
             status: StatusCode::OK,
             content_type: self.accept.content_type(),
-            bytes: bytes.into(),
+            bytes: entities::encode(entity, self.accept).into(),
         }
     }
 }
@@ -176,6 +164,8 @@ pub enum Answer {
         /// None of them may be empty.
         pieces: LocalBoxStream<'static, Bytes>,
     },
+    /// A list that is not encoded yet, so that it can be paginated.
+    List(Box<dyn Rows>),
     /// A file for the client to keep. If it cannot be completed, the connection breaks.
     Download(Download),
     /// Server-sent events, for as long as the client wants them.

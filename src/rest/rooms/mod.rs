@@ -98,7 +98,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     let (filter, expand) = (Filter::new(&call), call.query.flag("expandGroups"));
     let show = shown(&call);
     Ok(listing::records::<ChatRooms, _>(
-        call.list(),
+        call.accept,
         move |after, piece| {
             piece.fill(state.rooms.after(&service, after), |name, room| {
                 let matches = filter.matches(name, room);

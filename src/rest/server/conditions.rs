@@ -117,7 +117,7 @@ impl Conditions {
         let answer = whole(answer).await;
         let tag = match &answer {
             Answer::Empty(_) => return Ok((answer, None)),
-            Answer::Stream { .. } | Answer::Download(_) | Answer::Live(_) => None,
+            Answer::Stream { .. } | Answer::List(_) | Answer::Download(_) | Answer::Live(_) => None,
             Answer::Body { bytes, .. } => Some(text(version, bytes)),
         };
         let has = |wanted: &Wanted| wanted.has(tag.as_deref());

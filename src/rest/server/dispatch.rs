@@ -164,7 +164,7 @@ pub(super) async fn dispatch<R: Request>(
         upload,
         is_table: request.is_table(),
         read: None,
-        start: None,
+        page: None,
         shown: Rc::clone(&shown),
         live: request.live(),
         user: user(route, &params, service.domain()),

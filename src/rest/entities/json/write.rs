@@ -55,6 +55,22 @@ impl JsonWriter {
         self.out.push('"');
     }
 
+    /// Writes a value that is encoded already.
+    pub fn raw(&mut self, json: &str) {
+        self.separate();
+        self.out.push_str(json);
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.out
+    }
+
+    /// Starts a new text in the same buffer.
+    pub fn clear(&mut self) {
+        self.out.clear();
+        self.comma = false;
+    }
+
     pub fn len(&self) -> usize {
         self.out.len()
     }

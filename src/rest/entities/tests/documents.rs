@@ -1,5 +1,7 @@
 //! Whole bodies: what is well-formed, what is too much, and how errors tell where.
 
+use crate::rest::affiliations;
+use crate::rest::request::Answer;
 use super::{json, text, texts, xml};
 use crate::rest::entities::*;
 
@@ -392,9 +394,19 @@ fn affiliation_lists_are_named_by_the_path() {
     ];
     for (list, name) in lists {
         assert_eq!(list.singular(), name);
-        let json = list.encode(vec!["a@b".to_owned()], Format::Json);
+        let encode = |format| {
+            let mut answer = affiliations::answer(list, vec!["a@b".to_owned()], format);
+            if let Answer::List(rows) = answer {
+                answer = rows.into_answer();
+            }
+            match answer {
+                Answer::Body { bytes, .. } => bytes.to_vec(),
+                _ => Vec::new(),
+            }
+        };
+        let json = encode(Format::Json);
         assert_eq!(json, format!("{{\"{name}s\":[\"a@b\"]}}").into_bytes());
-        let xml = list.encode(vec!["a@b".to_owned()], Format::Xml);
+        let xml = encode(Format::Xml);
         assert_eq!(list.decode(&xml, Format::Xml, &limits), Ok(texts(&["a@b"])));
     }
 }

@@ -75,6 +75,16 @@ impl XmlWriter {
         self.close(name);
     }
 
+    pub fn as_str(&self) -> &str {
+        &self.out
+    }
+
+    /// Starts a fragment without a declaration in the same buffer.
+    pub fn clear(&mut self) {
+        self.out.clear();
+        self.tag_open = false;
+    }
+
     pub fn len(&self) -> usize {
         self.out.len()
     }

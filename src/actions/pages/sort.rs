@@ -1,0 +1,213 @@
+//! Sort orders. Each row gets a sort key: a byte string that compares as the rows do.
+
+use serde_json::Value;
+use unicode_normalization::UnicodeNormalization;
+
+use super::cursor::CursorVersion;
+use super::field::{FieldError, FieldPath, FieldType, FieldValue};
+
+/// The first byte of a sort key. Missing values come first.
+const NULL: u8 = 0;
+const BOOLEAN: u8 = 1;
+const INTEGER: u8 = 2;
+const TEXT: u8 = 3;
+
+/// The `sort` parameter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sort {
+    pub field: String,
+    pub is_descending: bool,
+}
+
+impl Sort {
+    /// Reads `name`, or `-name` for descending order.
+    pub fn parse(text: &str) -> Self {
+        Self {
+            field: text.trim_start_matches('-').to_owned(),
+            is_descending: text.starts_with('-'),
+        }
+    }
+
+    /// `type_of` knows the fields of the list.
+    ///
+    /// # Errors
+    /// The field is unknown, or its values have no order.
+    pub fn check(&self, type_of: impl Fn(&str) -> Option<FieldType>) -> Result<(), FieldError> {
+        let path = FieldPath::parse(&self.field);
+        if path.resolve(type_of)? == FieldType::TextList {
+            let message = format!("{} is a list: sort by a field with one value", path.name);
+            return Err(path.error(message));
+        }
+        Ok(())
+    }
+}
+
+/// The encoded sort value of a row, followed by the row's key, which breaks ties.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SortKey {
+    pub(super) bytes: Vec<u8>,
+    pub(super) row_key_len: usize,
+}
+
+impl SortKey {
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    /// The encoded value and the row's key.
+    pub(super) fn split(&self) -> (&[u8], &[u8]) {
+        let value_len = self.bytes.len().saturating_sub(self.row_key_len);
+        self.bytes.split_at(value_len)
+    }
+}
+
+/// A total order of the rows of a list.
+#[derive(Clone, Debug)]
+pub struct RowOrder {
+    pub field: FieldPath,
+    is_descending: bool,
+    pub(super) version: CursorVersion,
+}
+
+impl RowOrder {
+    pub fn new(sort: &Sort, version: CursorVersion) -> Self {
+        Self {
+            field: FieldPath::parse(&sort.field),
+            is_descending: sort.is_descending,
+            version,
+        }
+    }
+
+    /// Overwrites `out` with the sort key of a row.
+    pub fn encode(&self, value: &FieldValue, row_key: &str, out: &mut SortKey) {
+        let bytes = &mut out.bytes;
+        bytes.clear();
+        match value {
+            FieldValue::Null | FieldValue::List(_) => bytes.push(NULL),
+            FieldValue::Boolean(value) => bytes.extend([BOOLEAN, u8::from(*value)]),
+            FieldValue::Integer(number) => {
+                bytes.push(INTEGER);
+                bytes.extend((number ^ i64::MIN).to_be_bytes());
+            }
+            FieldValue::Text(text) => {
+                bytes.push(TEXT);
+                match self.version {
+                    CursorVersion::V1 => {}
+                    CursorVersion::V2 if text.is_ascii() => {
+                        push_text(text.bytes().map(|byte| byte.to_ascii_lowercase()), bytes);
+                    }
+                    CursorVersion::V2 => push_text(fold(text).bytes(), bytes),
+                }
+                push_text(text.bytes(), bytes);
+            }
+        }
+        if self.is_descending {
+            bytes.iter_mut().for_each(|byte| *byte = !*byte);
+        }
+        bytes.extend_from_slice(row_key.as_bytes());
+        out.row_key_len = row_key.len();
+    }
+
+    /// The value in a sort key of [`CursorVersion::V1`].
+    pub(super) fn decode(&self, key: &SortKey) -> Value {
+        let mask = if self.is_descending { u8::MAX } else { 0 };
+        let bytes: Vec<u8> = key.split().0.iter().map(|byte| byte ^ mask).collect();
+        match bytes.as_slice() {
+            [BOOLEAN, value] => Value::Bool(*value != 0),
+            [INTEGER, number @ ..] => <[u8; 8]>::try_from(number).map_or(Value::Null, |number| {
+                Value::from(i64::from_be_bytes(number) ^ i64::MIN)
+            }),
+            [TEXT, text @ .., 0] => {
+                let text = text.iter().map(|byte| byte.wrapping_sub(1)).collect();
+                String::from_utf8(text).map_or(Value::Null, Value::String)
+            }
+            _ => Value::Null,
+        }
+    }
+}
+
+/// Appends UTF-8 with a terminator. Each byte is incremented, so the terminator sorts before all of
+/// them. UTF-8 has no byte 0xFF.
+fn push_text(text: impl Iterator<Item = u8>, out: &mut Vec<u8>) {
+    out.extend(text.map(|byte| byte.wrapping_add(1)));
+    out.push(0);
+}
+
+/// Removes letter case and accents.
+fn fold(text: &str) -> String {
+    let mut folded = String::with_capacity(text.len());
+    for letter in text.nfkd().flat_map(char::to_lowercase) {
+        match letter {
+            // Only the block Combining Diacritical Marks: other scripts write vowels as marks.
+            '\u{300}'..='\u{36F}' => {}
+            // Unicode has no decomposition for these.
+            'ß' => folded.push_str("ss"),
+            'æ' => folded.push_str("ae"),
+            'œ' => folded.push_str("oe"),
+            'đ' | 'ð' => folded.push('d'),
+            'ħ' => folded.push('h'),
+            'ı' => folded.push('i'),
+            'ł' => folded.push('l'),
+            'ø' => folded.push('o'),
+            'ς' => folded.push('σ'),
+            letter => folded.push(letter),
+        }
+    }
+    folded
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn key(order: &RowOrder, value: &Value, row_key: &str) -> SortKey {
+        let mut key = SortKey::default();
+        order.encode(&FieldValue::from_json(value, None), row_key, &mut key);
+        key
+    }
+
+    fn assert_ascending(version: CursorVersion, values: &[Value]) {
+        let ascending = RowOrder::new(&Sort::parse("x"), version);
+        let descending = RowOrder::new(&Sort::parse("-x"), version);
+        for (low, high) in values.iter().zip(values.iter().skip(1)) {
+            assert!(key(&ascending, low, "z") < key(&ascending, high, "a"), "{low}");
+            assert!(key(&descending, high, "z") < key(&descending, low, "a"), "{low}");
+            assert!(key(&descending, low, "a") < key(&descending, low, "b"), "{low}");
+        }
+    }
+
+    #[test]
+    fn case_and_accents_only_break_ties() {
+        let names = [
+            "", "Albers", "Emile", "emile", "Émile", "Emilia", "Łukasz", "Lyon", "o", "o\0",
+            "Østby", "Özil", "Straße", "Strauss", "van Aken", "Zander", "иван", "Яна",
+        ];
+        assert_ascending(CursorVersion::V2, &names.map(Value::from));
+    }
+
+    #[test]
+    fn version_1_orders_by_code_point_and_keeps_the_value() {
+        let values = [
+            Value::Null,
+            json!(false),
+            json!(true),
+            json!(i64::MIN),
+            json!(-1),
+            json!(9),
+            json!(10),
+            json!(""),
+            json!("Zander"),
+            json!("van Aken"),
+            json!("Özil"),
+        ];
+        assert_ascending(CursorVersion::V1, &values);
+        for sort in ["x", "-x"] {
+            let order = RowOrder::new(&Sort::parse(sort), CursorVersion::V1);
+            for value in &values {
+                assert_eq!(order.decode(&key(&order, value, "row")), *value);
+            }
+        }
+    }
+}
