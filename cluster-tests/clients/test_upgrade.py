@@ -26,6 +26,8 @@ from contents import KEEPING, Contents, unpack
 from conversation import Talker, check, check_archives, check_room, check_seats
 from subjects import SERVICE
 from test_document import throw_requests
+from test_list_queries import NAMES, PEOPLE, column, post
+from test_pagination import get
 from test_released import RELEASED, differences, expected
 
 OLD, NEW = os.environ.get("OLD"), os.environ.get("HEARTH_BIN")
@@ -296,6 +298,27 @@ def test_seeds_of_two_releases_form_a_cluster_and_apply_all_requests_alike(tmp_p
                 node.resume(NEW)
         cluster.wait_for_newest_format()
         cluster.same_bytes()
+    finally:
+        end(nodes)
+
+
+def test_old_and_new_nodes_continue_the_sorted_lists_of_each_other():
+    nodes = start_cluster(config=CALM, binary=OLD)
+    try:
+        create_user(nodes[0], "ann")
+        for number, name in enumerate(NAMES):
+            post(nodes[0], "/users", {"username": f"person{number}", "password": "secret", "name": name})
+        cluster = Upgrade(nodes, newest_format(OLD))
+        path, by_code_point = f"{PEOPLE}&limit=1", sorted(NAMES)
+        old_link = get(nodes[0], path).links["next"]["url"]
+        for node in nodes:
+            assert column(nodes, path, "name") == column(nodes[::-1], path, "name") == by_code_point
+            node.halt()
+            node.resume(NEW)
+            eventually(cluster.is_whole, "a cluster of three that are up")
+        cluster.wait_for_newest_format()
+        assert column(nodes, old_link, "name") == by_code_point[1:]
+        assert column(nodes, path, "name") == NAMES
     finally:
         end(nodes)
 

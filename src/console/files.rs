@@ -23,7 +23,13 @@ pub const TAB: &str = "files";
 const PAGE: &str = "files";
 
 impl Row for (u64, &Arc<File>) {
-    const FIELDS: Fields = &[("name", FieldType::Text), ("username", FieldType::Text), ("size", FieldType::Integer), ("type", FieldType::Text), ("creationDate", FieldType::UnixMillis)];
+    const FIELDS: Fields = &[
+        ("name", FieldType::Text),
+        ("username", FieldType::Text),
+        ("size", FieldType::Integer),
+        ("type", FieldType::Text),
+        ("creationDate", FieldType::UnixMillis),
+    ];
 
     fn key(&self) -> String {
         self.0.to_string()

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::Value;
 
-use crate::actions::pages::FieldType;
 use crate::actions::groups::Description;
+use crate::actions::pages::FieldType;
 use crate::base::jid::BareJid;
 use crate::base::scopes::Area;
 use crate::state::Item;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use maud::html;
 use serde_json::Value;
 
-use crate::actions::pages::FieldType;
 use crate::actions::groups::Description;
+use crate::actions::pages::FieldType;
 use crate::actions::people::Words;
 use crate::state::groups::Group;
 
@@ -19,7 +19,12 @@ use super::words::{count, id, number};
 use super::{managed, sharing};
 
 impl Row for (&Arc<str>, &Arc<Group>) {
-    const FIELDS: Fields = &[("name", FieldType::Text), ("description", FieldType::Text), ("shared", FieldType::Boolean), ("people", FieldType::Integer)];
+    const FIELDS: Fields = &[
+        ("name", FieldType::Text),
+        ("description", FieldType::Text),
+        ("shared", FieldType::Boolean),
+        ("people", FieldType::Integer),
+    ];
 
     fn key(&self) -> String {
         self.0.to_string()

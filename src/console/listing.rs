@@ -6,7 +6,9 @@ use maud::{Markup, html};
 use serde_json::Value;
 use tokio::task::yield_now;
 
-use crate::actions::pages::{Cursor, CursorVersion, FieldPath, FieldType, FieldValue, Filter, RowOrder, Sort, SortKey};
+use crate::actions::pages::{
+    Cursor, CursorVersion, FieldPath, FieldType, FieldValue, Filter, RowOrder, Sort, SortKey,
+};
 
 use super::fields::link;
 use super::request::Call;

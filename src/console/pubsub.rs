@@ -25,7 +25,12 @@ pub const TAB: &str = "published";
 const OWNERS_MAX: usize = 3;
 
 impl Row for (&Arc<str>, &Arc<Node>) {
-    const FIELDS: Fields = &[("name", FieldType::Text), ("items", FieldType::Integer), ("size", FieldType::Integer), ("creationDate", FieldType::UnixMillis)];
+    const FIELDS: Fields = &[
+        ("name", FieldType::Text),
+        ("items", FieldType::Integer),
+        ("size", FieldType::Integer),
+        ("creationDate", FieldType::UnixMillis),
+    ];
 
     fn key(&self) -> String {
         self.0.to_string()
@@ -43,7 +48,11 @@ impl Row for (&Arc<str>, &Arc<Node>) {
 }
 
 impl Row for &Arc<Item> {
-    const FIELDS: Fields = &[("id", FieldType::Text), ("size", FieldType::Integer), ("publicationDate", FieldType::UnixMillis)];
+    const FIELDS: Fields = &[
+        ("id", FieldType::Text),
+        ("size", FieldType::Integer),
+        ("publicationDate", FieldType::UnixMillis),
+    ];
 
     fn key(&self) -> String {
         self.number.to_string()

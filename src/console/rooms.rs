@@ -19,7 +19,17 @@ use super::request::Call;
 use super::words::{self, ago, count, number};
 
 impl Row for (&Localpart, &Arc<Room>) {
-    const FIELDS: Fields = &[("roomName", FieldType::Text), ("naturalName", FieldType::Text), ("occupants", FieldType::Integer), ("lastMessage", FieldType::UnixMillis), ("creationDate", FieldType::UnixMillis), ("membersOnly", FieldType::Boolean), ("moderated", FieldType::Boolean), ("persistent", FieldType::Boolean), ("publicRoom", FieldType::Boolean)];
+    const FIELDS: Fields = &[
+        ("roomName", FieldType::Text),
+        ("naturalName", FieldType::Text),
+        ("occupants", FieldType::Integer),
+        ("lastMessage", FieldType::UnixMillis),
+        ("creationDate", FieldType::UnixMillis),
+        ("membersOnly", FieldType::Boolean),
+        ("moderated", FieldType::Boolean),
+        ("persistent", FieldType::Boolean),
+        ("publicRoom", FieldType::Boolean),
+    ];
 
     fn key(&self) -> String {
         self.0.to_string()

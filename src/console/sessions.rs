@@ -19,7 +19,14 @@ use super::request::Call;
 use super::words::{ago, count, number, time};
 
 impl Row for &Arc<Session> {
-    const FIELDS: Fields = &[("username", FieldType::Text), ("resource", FieldType::Text), ("hostAddress", FieldType::Text), ("secure", FieldType::Boolean), ("creationDate", FieldType::UnixMillis), ("lastActionDate", FieldType::UnixMillis)];
+    const FIELDS: Fields = &[
+        ("username", FieldType::Text),
+        ("resource", FieldType::Text),
+        ("hostAddress", FieldType::Text),
+        ("secure", FieldType::Boolean),
+        ("creationDate", FieldType::UnixMillis),
+        ("lastActionDate", FieldType::UnixMillis),
+    ];
 
     fn key(&self) -> String {
         self.jid.to_string()

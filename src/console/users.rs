@@ -5,8 +5,8 @@ use std::sync::Arc;
 use maud::{Markup, html};
 use serde_json::{Value, json};
 
-use crate::actions::pages::FieldType;
 use crate::actions::credentials::is_admin;
+use crate::actions::pages::FieldType;
 use crate::actions::people::Words;
 use crate::actions::users::Account;
 use crate::base::jid::Localpart;
@@ -23,7 +23,14 @@ use super::request::Call;
 use super::words::{count, id, time};
 
 impl Row for (&Localpart, &Arc<User>) {
-    const FIELDS: Fields = &[("username", FieldType::Text), ("name", FieldType::Text), ("email", FieldType::Text), ("creationDate", FieldType::UnixMillis), ("locked", FieldType::Boolean), ("properties", FieldType::Properties)];
+    const FIELDS: Fields = &[
+        ("username", FieldType::Text),
+        ("name", FieldType::Text),
+        ("email", FieldType::Text),
+        ("creationDate", FieldType::UnixMillis),
+        ("locked", FieldType::Boolean),
+        ("properties", FieldType::Properties),
+    ];
 
     fn key(&self) -> String {
         self.0.to_string()

@@ -31,7 +31,10 @@ pub async fn list(call: Call) -> Result<Answer> {
         .enumerate()
         .map(|(place, member)| entity(member, place == 0))
         .collect();
-    Ok(listing::buffered::<ClusterNodes>(call.accept, cluster_nodes))
+    Ok(listing::buffered::<ClusterNodes>(
+        call.accept,
+        cluster_nodes,
+    ))
 }
 
 /// `GET /clustering/nodes/{nodeId}`

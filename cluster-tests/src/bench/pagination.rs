@@ -42,7 +42,12 @@ pub fn measure(plan: &Plan, table: &mut Table) {
         table.figure(&what("whole list"), whole, " ms", Target::None);
         table.figure(&what("sorted pages"), sorted, " ms", Target::None);
         let target = Target::AtMost(RATIO_MAX);
-        table.figure(&what("sorted pages / whole list"), sorted / whole, "×", target);
+        table.figure(
+            &what("sorted pages / whole list"),
+            sorted / whole,
+            "",
+            target,
+        );
     }
 }
 
@@ -59,7 +64,9 @@ async fn cpu_millis(node: &Node, query: &str, format: &str, expected_pages: usiz
             let get = request("GET", &target, &headers, "");
             let page = connection.fetch(&get).await.expect("a page");
             assert_eq!(page.status, 200, "{target}");
-            let link = page.header("link").and_then(|link| link.split(['<', '>']).nth(1));
+            let link = page
+                .header("link")
+                .and_then(|link| link.split(['<', '>']).nth(1));
             next = link.map(str::to_owned);
             pages += 1;
         }

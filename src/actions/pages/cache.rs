@@ -76,13 +76,19 @@ impl SortCache {
     }
 
     /// The first result of `read` on the windows of a list.
-    pub fn find<T>(&self, id: &SortedListId, read: impl Fn(&SortedWindow) -> Option<T>) -> Option<T> {
+    pub fn find<T>(
+        &self,
+        id: &SortedListId,
+        read: impl Fn(&SortedWindow) -> Option<T>,
+    ) -> Option<T> {
         let candidates: Vec<Arc<SortedWindow>> = {
             let windows = lock(&self.windows);
             let own = windows.all.iter().filter(|cached| cached.id == *id);
             own.map(|cached| Arc::clone(&cached.window)).collect()
         };
-        let (window, result) = candidates.iter().find_map(|window| Some((window, read(window)?)))?;
+        let (window, result) = candidates
+            .iter()
+            .find_map(|window| Some((window, read(window)?)))?;
         for cached in &mut lock(&self.windows).all {
             if Arc::ptr_eq(&cached.window, window) {
                 cached.last_used = Instant::now();
@@ -120,7 +126,9 @@ async fn sweep(windows: Arc<Mutex<Windows>>) {
     loop {
         tokio::time::sleep(IDLE_TIMEOUT / 4).await;
         let mut windows = lock(&windows);
-        windows.all.retain(|cached| cached.last_used.elapsed() < IDLE_TIMEOUT);
+        windows
+            .all
+            .retain(|cached| cached.last_used.elapsed() < IDLE_TIMEOUT);
         if windows.all.is_empty() {
             windows.has_sweeper = false;
             return;

@@ -46,7 +46,9 @@ impl<'a> FieldValue<'a> {
             (Value::Number(number), None) => Self::Integer(number.as_i64().unwrap_or(i64::MAX)),
             (Value::String(text), None) => Self::Text(text.clone().into()),
             (Value::Array(items), None) => {
-                let texts = items.iter().map(|item| Self::from_json(item, None).into_text());
+                let texts = items
+                    .iter()
+                    .map(|item| Self::from_json(item, None).into_text());
                 Self::List(texts.collect())
             }
         }

@@ -172,9 +172,18 @@ mod tests {
         let ascending = RowOrder::new(&Sort::parse("x"), version);
         let descending = RowOrder::new(&Sort::parse("-x"), version);
         for (low, high) in values.iter().zip(values.iter().skip(1)) {
-            assert!(key(&ascending, low, "z") < key(&ascending, high, "a"), "{low}");
-            assert!(key(&descending, high, "z") < key(&descending, low, "a"), "{low}");
-            assert!(key(&descending, low, "a") < key(&descending, low, "b"), "{low}");
+            assert!(
+                key(&ascending, low, "z") < key(&ascending, high, "a"),
+                "{low}"
+            );
+            assert!(
+                key(&descending, high, "z") < key(&descending, low, "a"),
+                "{low}"
+            );
+            assert!(
+                key(&descending, low, "a") < key(&descending, low, "b"),
+                "{low}"
+            );
         }
     }
 

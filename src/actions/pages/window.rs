@@ -67,12 +67,16 @@ impl SortedWindow {
     }
 
     fn entries_after(&self, after: &[u8]) -> &[Entry] {
-        let first = self.entries.partition_point(|entry| self.sort_key(entry) <= after);
+        let first = self
+            .entries
+            .partition_point(|entry| self.sort_key(entry) <= after);
         self.entries.get(first..).unwrap_or_default()
     }
 
     fn sort_key(&self, entry: &Entry) -> &[u8] {
-        self.sort_keys.get(entry.sort_key.clone()).unwrap_or_default()
+        self.sort_keys
+            .get(entry.sort_key.clone())
+            .unwrap_or_default()
     }
 
     fn row(&self, entry: &Entry) -> &str {
@@ -172,7 +176,10 @@ impl WindowBuilder {
         for entry in full.entries.iter().take(keep) {
             window.push(full.sort_key(entry), entry.row_key_len, full.row(entry));
         }
-        window.end = window.entries.last().map(|last| window.sort_key(last).to_vec());
+        window.end = window
+            .entries
+            .last()
+            .map(|last| window.sort_key(last).to_vec());
         Self { window, ..self }
     }
 
@@ -253,7 +260,9 @@ mod tests {
     #[test]
     fn an_abbreviated_cursor_finds_its_row_among_those_with_the_same_prefix() {
         let order = RowOrder::new(&Sort::parse("-x"), CursorVersion::V2);
-        let values: Vec<String> = (0..30).map(|n| format!("{}{n}", "x".repeat(3000))).collect();
+        let values: Vec<String> = (0..30)
+            .map(|n| format!("{}{n}", "x".repeat(3000)))
+            .collect();
         let rows = rows(&order, &values);
         let window = build(&rows, &[], 1, usize::MAX);
         for (sort_key, _) in &rows {

@@ -29,8 +29,12 @@ macro_rules! scalar {
 }
 
 scalar!(String, Text, |text| FieldValue::Text(text.into()));
-scalar!(Cow<'_, str>, Text, |text| FieldValue::Text(Cow::Borrowed(text)));
-scalar!(Secret, Text, |secret| FieldValue::Text(secret.expose().into()));
+scalar!(Cow<'_, str>, Text, |text| FieldValue::Text(Cow::Borrowed(
+    text
+)));
+scalar!(Secret, Text, |secret| FieldValue::Text(
+    secret.expose().into()
+));
 scalar!(bool, Boolean, |value| FieldValue::Boolean(*value));
 scalar!(i32, Integer, |number| FieldValue::Integer((*number).into()));
 scalar!(i64, Integer, |number| FieldValue::Integer(*number));
@@ -40,7 +44,8 @@ impl<T: Field> Field for Option<T> {
     const TYPE: FieldType = T::TYPE;
 
     fn value(&self, key: Option<&str>) -> FieldValue<'_> {
-        self.as_ref().map_or(FieldValue::Null, |value| value.value(key))
+        self.as_ref()
+            .map_or(FieldValue::Null, |value| value.value(key))
     }
 }
 
@@ -49,7 +54,9 @@ impl<T: Item> Field for Vec<T> {
 
     fn value(&self, key: Option<&str>) -> FieldValue<'_> {
         let Some(key) = key else {
-            let texts = self.iter().map(|item| item.item_field("", None).into_text());
+            let texts = self
+                .iter()
+                .map(|item| item.item_field("", None).into_text());
             return FieldValue::List(texts.collect());
         };
         let mut pairs = self.iter();

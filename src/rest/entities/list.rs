@@ -156,7 +156,9 @@ fn write_xml<T: Item>(items: &[T], place: &Place, out: &mut XmlWriter) {
 fn write_json<T: Item>(items: &[T], place: &Place, out: &mut JsonWriter) {
     out.key(place.name);
     out.begin_list();
-    items.iter().for_each(|item| item.write_json_item(Selection::ALL, out));
+    items
+        .iter()
+        .for_each(|item| item.write_json_item(Selection::ALL, out));
     out.end_list();
 }
 

@@ -74,7 +74,9 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
 pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> HttpResponse {
     let status = match &answer {
         Answer::Empty(status) | Answer::Body { status, .. } => *status,
-        Answer::Stream { .. } | Answer::List(_) | Answer::Download(_) | Answer::Live(_) => StatusCode::OK,
+        Answer::Stream { .. } | Answer::List(_) | Answer::Download(_) | Answer::Live(_) => {
+            StatusCode::OK
+        }
     };
     let mut response = with_headers(status);
     if let Some(index) = applied {

@@ -63,7 +63,9 @@ fn typed_operand(comparison: &Comparison, field_type: FieldType) -> Result<Opera
     let is_equality = matches!(operator, Operator::Equal | Operator::NotEqual);
     let number = || {
         let number = text.parse::<f64>().ok();
-        number.filter(|number| number.is_finite()).map(Operand::Number)
+        number
+            .filter(|number| number.is_finite())
+            .map(Operand::Number)
     };
     let date = |unit| period(text).map(|period| Operand::Period(period, unit));
     match field_type {
@@ -84,7 +86,9 @@ fn typed_operand(comparison: &Comparison, field_type: FieldType) -> Result<Opera
         FieldType::UnixMillis => date(1).or_else(number).ok_or(DATE),
         FieldType::UnixSeconds => date(1000).or_else(number).ok_or(DATE),
         FieldType::IsoDate => date(1).ok_or(DATE),
-        FieldType::Properties | FieldType::Object | FieldType::Unlisted => Err("cannot be compared"),
+        FieldType::Properties | FieldType::Object | FieldType::Unlisted => {
+            Err("cannot be compared")
+        }
     }
 }
 

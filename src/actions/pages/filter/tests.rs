@@ -14,7 +14,11 @@ fn fields() -> Vec<(&'static str, FieldType, Value)> {
         ("priority", FieldType::Integer, json!(5)),
         ("secure", FieldType::Boolean, json!(true)),
         ("members", FieldType::TextList, json!(["ann", "bob"])),
-        ("millis", FieldType::UnixMillis, json!(1_700_000_000_000_i64)),
+        (
+            "millis",
+            FieldType::UnixMillis,
+            json!(1_700_000_000_000_i64),
+        ),
         ("seconds", FieldType::UnixSeconds, json!(1_700_000_000)),
         ("iso", FieldType::IsoDate, json!("2023-11-14T22:13:20.000Z")),
         ("expires", FieldType::IsoDate, Value::Null),
@@ -29,9 +33,8 @@ fn evaluate(filter: &str) -> Result<bool, FieldError> {
     let find = |name: &str| fields.iter().find(|field| field.0 == name);
     let filter = Filter::parse(filter).unwrap();
     let predicate = filter.compile(|name| Some(find(name)?.1))?;
-    Ok(predicate.matches(|path| {
-        FieldValue::from_json(&find(&path.name).unwrap().2, path.key.as_deref())
-    }))
+    Ok(predicate
+        .matches(|path| FieldValue::from_json(&find(&path.name).unwrap().2, path.key.as_deref())))
 }
 
 #[test]
@@ -107,7 +110,15 @@ fn a_comparison_that_can_never_match_is_an_error() {
 fn a_syntax_error_is_rejected() {
     let eleven = ["a=1"; 11].join(" AND ");
     for bad in [
-        "", "name", "=x", "name=", "a=1 OR b=2", "a=1 ANDb=2", "a=\"x", "a=1 AND", &eleven,
+        "",
+        "name",
+        "=x",
+        "name=",
+        "a=1 OR b=2",
+        "a=1 ANDb=2",
+        "a=\"x",
+        "a=1 AND",
+        &eleven,
     ] {
         assert_eq!(Filter::parse(bad), None, "{bad}");
     }

@@ -1,9 +1,9 @@
 //! Whole bodies: what is well-formed, what is too much, and how errors tell where.
 
-use crate::rest::affiliations;
-use crate::rest::request::Answer;
 use super::{json, text, texts, xml};
+use crate::rest::affiliations;
 use crate::rest::entities::*;
+use crate::rest::request::Answer;
 
 fn body(found: &str) -> Message {
     Message { body: text(found) }

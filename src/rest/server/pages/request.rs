@@ -49,10 +49,15 @@ impl PageRequest {
         let sort = text("sort").map(Sort::parse);
         let has_own_limit = endpoint.query.iter().any(|own| own.name == "limit");
         if sort.is_some() && has_own_limit {
-            return Err(bad("sort", "This list has one order: the newest come first"));
+            return Err(bad(
+                "sort",
+                "This list has one order: the newest come first",
+            ));
         }
         let filter = text("filter").map_or_else(|| Some(Filter::default()), Filter::parse);
-        let fields = text("fields").into_iter().flat_map(|fields| fields.split(','));
+        let fields = text("fields")
+            .into_iter()
+            .flat_map(|fields| fields.split(','));
         let digest = digest(&call.path, query);
         Ok(Some(Self {
             limit: limit.ok_or_else(|| bad("limit", "limit is a number from 1 to 1000"))?,

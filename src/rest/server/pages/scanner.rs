@@ -92,7 +92,11 @@ fn check(request: &PageRequest, rows: &dyn Rows) -> std::result::Result<Predicat
     if let Some(sort) = &request.sort {
         sort.check(type_of)?;
     }
-    match request.fields.iter().find(|field| type_of(&field.name).is_none()) {
+    match request
+        .fields
+        .iter()
+        .find(|field| type_of(&field.name).is_none())
+    {
         Some(field) => Err(field.unknown()),
         None => Ok(filter),
     }

@@ -16,7 +16,9 @@ const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
 pub async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
     let (cursor, limit) = (list.request.cursor.as_ref(), list.request.limit);
     let order = RowOrder::new(sort, CursorVersion::of(&list.state, cursor, true));
-    let mut after = cursor.map(|cursor| cursor.lower_bound(&order)).unwrap_or_default();
+    let mut after = cursor
+        .map(|cursor| cursor.lower_bound(&order))
+        .unwrap_or_default();
     let abbreviated = cursor.filter(|cursor| cursor.is_abbreviated());
     let cut = |window: &SortedWindow, after: &[u8]| {
         let (body, last) = window.page(after, limit)?;
@@ -53,7 +55,9 @@ pub async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
 fn list_id(list: &ListView, order: &RowOrder) -> SortedListId {
     let call = list.call;
     let parameters = call.query.iter();
-    let parameters: Vec<_> = parameters.filter(|(name, _)| !["after", "limit"].contains(name)).collect();
+    let parameters: Vec<_> = parameters
+        .filter(|(name, _)| !["after", "limit"].contains(name))
+        .collect();
     let request = format!("{:?}", (&call.path, parameters, call.accept, order));
     SortedListId::new(list.state.index, request, &call.caller)
 }
@@ -73,7 +77,11 @@ async fn locate(list: &ListView<'_>, order: &RowOrder, cursor: &Cursor) -> Resul
 }
 
 /// Scans the list once for the rows that follow a sort key.
-async fn build_window(list: &ListView<'_>, order: &RowOrder, after: Vec<u8>) -> Result<SortedWindow> {
+async fn build_window(
+    list: &ListView<'_>,
+    order: &RowOrder,
+    after: Vec<u8>,
+) -> Result<SortedWindow> {
     let (_permit, max_bytes) = match list.is_pinned {
         true => {
             let permit = list.call.service.sort_cache.build_permit().await;

@@ -21,7 +21,8 @@ pub async fn page(list: &ListView<'_>, cursor: Option<&Cursor>) -> Result<Page> 
     let (mut body, mut encoder) = (PageBody::new(&envelope), scanner.encoder(list.request));
     let (mut last_key, is_partial) = (String::new(), scanner.rows.is_partial());
     let scan = scanner.scan(|scanned| {
-        let is_listed = scanned.matches_filter && deleted_key.is_none_or(|key| keys.is_after(scanned.key, key));
+        let is_listed =
+            scanned.matches_filter && deleted_key.is_none_or(|key| keys.is_after(scanned.key, key));
         if is_listed {
             if body.rows() == list.request.limit {
                 return false;
@@ -74,7 +75,10 @@ impl KeyOrder {
     }
 
     fn observe(&mut self, key: &str) {
-        let order = self.previous.as_deref().map(|previous| self.compare(key, previous));
+        let order = self
+            .previous
+            .as_deref()
+            .map(|previous| self.compare(key, previous));
         self.ascends |= order == Some(Ordering::Greater);
         self.descends |= order == Some(Ordering::Less);
         key.clone_into(self.previous.get_or_insert_default());
