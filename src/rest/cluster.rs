@@ -27,7 +27,7 @@ pub async fn overview(call: Call) -> Result<Answer> {
 /// `GET /hearth/v1/cluster/nodes`
 pub async fn nodes(call: Call) -> Result<Answer> {
     let overview = look(&call).await;
-    Ok(Answer::json(StatusCode::OK, &members(&overview)))
+    Ok(Answer::json_list(members(&overview)))
 }
 
 /// `POST /hearth/v1/cluster/transfer`

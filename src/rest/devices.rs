@@ -1,6 +1,5 @@
 //! The devices of a user, in JSON: `/hearth/v1/users/{username}/devices`.
 
-use actix_web::http::StatusCode;
 use uuid::Uuid;
 
 use super::bodies::DateTime;
@@ -19,7 +18,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     }
     let devices = state.devices.of(&name).iter();
     let devices = devices.map(|one| entity(&state, &name, one)).collect();
-    Ok(Answer::json(StatusCode::OK, &Devices { devices }))
+    Ok(Answer::json_list(Devices { devices }))
 }
 
 /// `DELETE /hearth/v1/users/{username}/devices`

@@ -29,7 +29,7 @@ pub async fn list(call: Call) -> Result<Answer> {
         .iter()
         .map(|(name, key)| entity(name, key))
         .collect();
-    Ok(Answer::json(StatusCode::OK, &ApiKeys { keys }))
+    Ok(Answer::json_list(ApiKeys { keys }))
 }
 
 /// `GET /hearth/v1/keys/{name}`

@@ -1,6 +1,5 @@
 //! Administrators and assistants, in JSON: `/hearth/v1/rights`.
 
-use actix_web::http::StatusCode;
 use chrono::DateTime;
 use serde_json::Value;
 
@@ -30,7 +29,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     let assistants = state.users.assistants();
     let assistants = assistants.map(|(name, rights)| of(name.to_string(), false, rights));
     let rights = administrators.chain(assistants).collect();
-    Ok(Answer::json(StatusCode::OK, &RightsList { rights }))
+    Ok(Answer::json_list(RightsList { rights }))
 }
 
 /// `PUT /hearth/v1/users/{username}/rights`

@@ -12,6 +12,7 @@ pub mod directory;
 pub mod import;
 pub mod jobs;
 pub mod keys;
+mod lists;
 pub mod privacy;
 pub mod rights;
 pub mod webhooks;
@@ -22,6 +23,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
 
 use crate::base::clock::Timestamp;
+
+pub use lists::JsonList;
 
 /// The type of a JSON body, as the routing table names it.
 #[derive(Clone, Copy, Debug)]

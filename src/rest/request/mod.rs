@@ -2,6 +2,7 @@
 
 mod deadline;
 pub mod error;
+mod json_rows;
 pub mod listing;
 pub mod negotiation;
 pub mod path;

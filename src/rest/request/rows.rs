@@ -1,8 +1,5 @@
 //! What the handler of a list returns: typed rows that are not encoded yet.
 
-use actix_web::http::StatusCode;
-use serde_json::{Map, Value};
-
 use super::Answer;
 use crate::actions::pages::FieldType;
 use crate::rest::entities::{Layout, Row};
@@ -41,43 +38,4 @@ pub struct PageRange {
     pub after: Option<String>,
     /// `None` if a filter makes the number unknown.
     pub max_rows: Option<usize>,
-}
-
-/// The fields of a list that exists only in JSON.
-pub type Fields = &'static [(&'static str, FieldType)];
-
-/// A list that exists only in JSON. `key` names its array, unless the body is a bare array.
-pub fn json(key: Option<&'static str>, fields: Fields, rows: Vec<Value>) -> Answer {
-    let rows = rows.into_iter();
-    Answer::List(Box::new(JsonRows { key, fields, rows }))
-}
-
-struct JsonRows {
-    key: Option<&'static str>,
-    fields: Fields,
-    rows: std::vec::IntoIter<Value>,
-}
-
-impl Rows for JsonRows {
-    fn layout(&self) -> Layout {
-        Layout::Json { key: self.key }
-    }
-
-    fn field_type(&self, name: &str) -> Option<FieldType> {
-        let field = self.fields.iter().find(|(own, _)| *own == name);
-        field.map(|(_, field_type)| *field_type)
-    }
-
-    fn scan(&mut self, visit: &mut Visitor) -> bool {
-        !self.rows.all(|row| visit(&row))
-    }
-
-    fn into_answer(self: Box<Self>) -> Answer {
-        let rows = Value::Array(self.rows.collect());
-        let body = match self.key {
-            Some(key) => Value::Object(Map::from_iter([(key.to_owned(), rows)])),
-            None => rows,
-        };
-        Answer::json(StatusCode::OK, &body)
-    }
 }

@@ -32,7 +32,7 @@ pub async fn list(call: Call) -> Result<Answer> {
     let own = own.filter(|(_, webhook)| webhook.is_changed_by(&call.caller.authority));
     let own = own.map(|(id, webhook)| entity(&call.service, &state, id, webhook));
     let webhooks = own.collect();
-    Ok(Answer::json(StatusCode::OK, &Webhooks { webhooks }))
+    Ok(Answer::json_list(Webhooks { webhooks }))
 }
 
 /// `GET /hearth/v1/webhooks/{webhook}`

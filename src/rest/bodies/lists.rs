@@ -1,0 +1,48 @@
+//! The bodies that consist of one list, and so can be paginated.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::cluster::{ClusterMember, ClusterMembers};
+use super::devices::{Device, Devices};
+use super::jobs::{Job, JobFailure, JobFailures, Jobs};
+use super::keys::{ApiKey, ApiKeys};
+use super::rights::{RightsList, UserRights};
+use super::webhooks::{Webhook, Webhooks};
+
+pub trait JsonList {
+    type Row: Serialize + JsonSchema + 'static;
+    /// The name of the array, unless the body is a bare array.
+    const KEY: Option<&'static str>;
+
+    fn into_rows(self) -> Vec<Self::Row>;
+}
+
+macro_rules! json_list {
+    ($list:ty, $field:ident, $row:ty) => {
+        impl JsonList for $list {
+            type Row = $row;
+            const KEY: Option<&'static str> = Some(stringify!($field));
+
+            fn into_rows(self) -> Vec<$row> {
+                self.$field
+            }
+        }
+    };
+}
+
+json_list!(ApiKeys, keys, ApiKey);
+json_list!(Devices, devices, Device);
+json_list!(JobFailures, failures, JobFailure);
+json_list!(Jobs, jobs, Job);
+json_list!(RightsList, rights, UserRights);
+json_list!(Webhooks, webhooks, Webhook);
+
+impl JsonList for ClusterMembers {
+    type Row = ClusterMember;
+    const KEY: Option<&'static str> = None;
+
+    fn into_rows(self) -> Vec<ClusterMember> {
+        self.0
+    }
+}
