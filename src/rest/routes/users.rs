@@ -258,7 +258,7 @@ pub static OWN_ROUTES: &[Route] = &[
             handler!(rights::list),
         )
         .gives_json::<bodies::rights::RightsList>()
-        .by("username")],
+        .by_non_unique("username")],
     },
     Route {
         path: "/groups",
