@@ -12,8 +12,8 @@ use crate::state::pubsub::{Address, Affiliation, Host, Item, Node, service};
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::managed;
 use super::listing::{Fields, Listing, Row};
+use super::managed;
 use super::pages::{Done, Shown};
 use super::question::Question;
 use super::request::Call;

@@ -16,8 +16,8 @@ use crate::state::users::User;
 
 use super::fault::{Fault, Result};
 use super::fields::link;
-use super::managed;
 use super::listing::{Fields, Listing, Row, search};
+use super::managed;
 use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{count, id, time};
