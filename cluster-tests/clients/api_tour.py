@@ -239,7 +239,7 @@ def clients(api, own):
     own("GET /pubsub/{owner}/{node}", "ann", "notes")
     own("GET /pubsub/{owner}/{node}/{item}", "ann", "notes", "a")
     own("GET /quotas")
-    own("GET /quotas/{quota}", own("GET /users/{username}/quotas", "ann").body["quotas"][0]["quota"])
+    own("GET /quotas/{quota}", own("GET /users/{username}/quotas", "ann").body["usages"][0]["quota"])
     own("DELETE /pubsub/{owner}/{node}/{item}", "ann", "notes", "a")
     own("DELETE /pubsub/{owner}/{node}", "ann", "notes")
     own("DELETE /users/{username}/avatar", "ann")

@@ -1,9 +1,8 @@
 //! A list of people in CSV: `POST /hearth/v1/users`.
 
 use actix_web::http::StatusCode;
-use serde::Serialize;
-use serde_json::{Map, Value, json};
 
+use super::bodies::import::{CsvImportResult, CsvParsing};
 use super::request::error::{ApiError, Result};
 use super::request::path::Query;
 use super::request::{Answer, Call};
@@ -13,33 +12,16 @@ use crate::import::staff::{Staff, encoding_for_label};
 /// `POST /hearth/v1/users`
 pub async fn take(call: Call) -> Result<Answer> {
     let (staff, rules) = (read(&call)?, rules(&call.query)?);
-    let mut report = parse_report(&staff);
+    let parsing = CsvParsing::from(&staff);
     let got_on = || call.deadline.put_off();
     let taken = call
         .service
         .take_staff(&call.caller, staff.people, rules, got_on);
-    report.extend(fields(&taken.await?));
-    Ok(Answer::json(StatusCode::OK, &Value::Object(report)))
-}
-
-/// The fields of an answer that say how a list was parsed.
-pub fn parse_report(staff: &Staff) -> Map<String, Value> {
-    fields(&json!({
-        "columns": staff.columns,
-        "ignored": staff.ignored,
-        "encoding": staff.encoding,
-        "separator": staff.separator,
-        "warnings": staff.warnings,
-        "sample": staff.sample(),
-    }))
-}
-
-/// The JSON fields of a struct.
-pub fn fields(value: &impl Serialize) -> Map<String, Value> {
-    match serde_json::to_value(value) {
-        Ok(Value::Object(fields)) => fields,
-        _ => Map::new(),
-    }
+    let taken = taken.await?;
+    Ok(Answer::json(
+        StatusCode::OK,
+        &CsvImportResult { taken, parsing },
+    ))
 }
 
 /// The list in the body.

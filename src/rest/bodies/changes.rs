@@ -26,7 +26,8 @@ pub struct ChangeEvent {
     /// The kind of item and of change, such as `users.created`.
     #[serde(rename = "type")]
     pub kind: String,
-    /// The kind and the name of the item, such as `users/mira`.
+    /// The kind and the name of the item, such as `users/mira`. An event of a type that ends in
+    /// `.invalidated` concerns all items of the kind, and has the kind alone.
     pub subject: String,
     /// When the change was made.
     pub time: DateTime,
@@ -36,10 +37,10 @@ pub struct ChangeEvent {
     /// The number of the audit log entry. It is present together with `by`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub audit: Option<u64>,
-    /// The former subject of a renamed user, in `users.created`.
+    /// The former subject of a renamed user or group, in its `.created` event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
-    /// The new subject of a renamed user, in `users.deleted`.
+    /// The new subject of a renamed user or group, in its `.deleted` event.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<String>,
 }
@@ -93,7 +94,7 @@ pub struct StreamPosition {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum StreamData {
-    Change(Box<ChangeEvent>),
+    Change(ChangeEvent),
     Lost(ChangesLostEvent),
     Position(StreamPosition),
 }
@@ -111,6 +112,6 @@ pub struct WebhookDelivery {
 #[derive(Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum WebhookEvent {
-    Change(Box<ChangeEvent>),
+    Change(ChangeEvent),
     Lost(ChangesLostEvent),
 }

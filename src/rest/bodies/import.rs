@@ -8,13 +8,20 @@ use serde::Serialize;
 
 use crate::actions::import::line::Line;
 use crate::actions::staff::Taken;
-use crate::import::staff::SampleRow;
+use crate::import::staff::{SampleRow, Staff};
 
 /// What a CSV import changed, and how the file was read.
 #[derive(Serialize, JsonSchema)]
 pub struct CsvImportResult {
     #[serde(flatten)]
     pub taken: Taken,
+    #[serde(flatten)]
+    pub parsing: CsvParsing,
+}
+
+// How a CSV file was read.
+#[derive(Serialize, JsonSchema)]
+pub struct CsvParsing {
     /// The columns that were used.
     pub columns: Vec<String>,
     /// The columns that were ignored.
@@ -27,6 +34,19 @@ pub struct CsvImportResult {
     pub warnings: Vec<String>,
     /// A few rows as they were read.
     pub sample: Vec<SampleRow>,
+}
+
+impl From<&Staff> for CsvParsing {
+    fn from(staff: &Staff) -> Self {
+        Self {
+            columns: staff.columns.clone(),
+            ignored: staff.ignored.clone(),
+            encoding: staff.encoding,
+            separator: staff.separator,
+            warnings: staff.warnings.clone(),
+            sample: staff.sample(),
+        }
+    }
 }
 
 /// The schema of a [`Line`]. Its parts are inlined, because names such as `Group` and `Property`

@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::DateTime;
+use super::import::CsvParsing;
+use crate::actions::staff::Notices;
 
 /// One request of a job.
 #[derive(Deserialize, JsonSchema)]
@@ -56,9 +58,26 @@ pub struct Job {
     pub begun: DateTime,
     /// When the job last made progress.
     pub changed: DateTime,
+}
+
+/// A job whose upload is complete. For a CSV file it also reports how the file was read.
+#[derive(Serialize, JsonSchema)]
+pub struct SubmittedJob {
+    #[serde(flatten)]
+    pub job: Job,
     /// The lines that would fail. Only the response to a dry run has this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub failures: Option<Vec<JobFailure>>,
+    #[serde(flatten)]
+    pub csv: Option<CsvJobReport>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub struct CsvJobReport {
+    #[serde(flatten)]
+    pub parsing: CsvParsing,
+    #[serde(flatten)]
+    pub notices: Notices,
 }
 
 /// The state of a job. It is `arriving` until its upload is complete.

@@ -1,15 +1,16 @@
 //! Events for one answer or delivery.
 
-use serde_json::Value;
+use serde_json::json;
 
 use super::event::Filter;
 use crate::actions::changes::{FollowError, Reader};
 use crate::base::clock::Timestamp;
 use crate::base::position::Position;
+use crate::rest::bodies::changes::ChangeEvent;
 
 /// See the module.
 pub struct Batch {
-    pub events: Vec<Value>,
+    pub events: Vec<ChangeEvent>,
     /// When the first of them happened.
     pub happened: Option<Timestamp>,
     most: usize,
@@ -35,18 +36,14 @@ impl Batch {
     }
 
     pub fn last_id(&self) -> &str {
-        let last = self.events.last();
-        last.and_then(|event| event["id"].as_str())
-            .unwrap_or_default()
+        self.events.last().map_or("", |event| &event.id)
     }
 
     /// Drops the events after `end`.
     pub fn truncate(&mut self, end: Position) {
         self.events.retain(|event| {
-            let id = event["id"]
-                .as_str()
-                .and_then(|id| id.parse::<Position>().ok());
-            id.is_some_and(|id| id.order() <= end.order())
+            let id = event.id.parse::<Position>();
+            id.is_ok_and(|id| id.order() <= end.order())
         });
     }
 
@@ -79,8 +76,8 @@ impl Batch {
     }
 
     /// Returns whether there was room.
-    fn add(&mut self, event: Value, at: Timestamp) -> bool {
-        let size = event.to_string().len() + 1;
+    fn add(&mut self, event: ChangeEvent, at: Timestamp) -> bool {
+        let size = json!(event).to_string().len() + 1;
         if size > self.room && !self.events.is_empty() {
             self.is_full = true;
             return false;

@@ -1,15 +1,18 @@
 //! Events as clients get them (CloudEvents 1.0). They say what has changed, and never its content.
 
 use actix_web::http::StatusCode;
-use serde_json::{Value, json};
 
 use crate::actions::changes::{Lost, News};
 use crate::actions::{Caller, ServiceError};
 use crate::base::position::{Life, Position};
 use crate::base::scopes::{Area, Scope};
+use crate::rest::bodies::DateTime;
+use crate::rest::bodies::changes::{ChangeEvent, ChangesLostError, ChangesLostEvent, Gap};
 use crate::rest::request::Call;
 use crate::rest::request::error::{ApiError, Result};
 use crate::state::changes::{Deed, Entry, Kind, Touch};
+
+const CLOUDEVENTS_VERSION: &str = "1.0";
 
 /// What a reader wants to know, and may know.
 pub struct Filter {
@@ -70,7 +73,7 @@ impl Filter {
         &'n self,
         life: Life,
         news: &'n News,
-    ) -> impl Iterator<Item = (usize, Position, Value)> + use<'n> {
+    ) -> impl Iterator<Item = (usize, Position, ChangeEvent)> + use<'n> {
         let entry = &*news.entry;
         let touches = entry.touches.iter().enumerate().skip(news.skip);
         let wanted = touches.filter(|(_, touch)| self.kinds.contains(&touch.kind));
@@ -85,7 +88,7 @@ impl Filter {
         })
     }
 
-    fn event(&self, position: Position, entry: &Entry, touch: &Touch) -> Value {
+    fn event(&self, position: Position, entry: &Entry, touch: &Touch) -> ChangeEvent {
         let (kind, life) = (touch.kind.name(), position.life);
         let deed = match touch.deed {
             Deed::Created => "created",
@@ -97,19 +100,23 @@ impl Filter {
             Deed::Invalidated => kind.to_owned(),
             _ => format!("{kind}/{}", touch.name),
         };
-        let mut event = json!({
-            "specversion": "1.0",
-            "id": position.to_string(),
-            "source": format!("/hearth/{life}"),
-            "type": format!("{kind}.{deed}"),
-            "subject": subject,
-            "time": entry.at.to_stamp(),
-        });
+        let mut event = ChangeEvent {
+            specversion: CLOUDEVENTS_VERSION,
+            id: position.to_string(),
+            source: format!("/hearth/{life}"),
+            kind: format!("{kind}.{deed}"),
+            subject,
+            time: DateTime(entry.at),
+            by: None,
+            audit: None,
+            from: None,
+            to: None,
+        };
         if let Some((by, audit)) = &entry.origin.audited
             && (self.sees_audit || *by == self.own)
         {
-            event["by"] = by.as_str().into();
-            event["audit"] = (*audit).into();
+            event.by = Some(by.clone());
+            event.audit = Some(*audit);
         }
         let renamed = match touch.kind {
             Kind::Users => entry.origin.renamed.as_ref(),
@@ -118,10 +125,8 @@ impl Filter {
         };
         if let Some((from, to)) = renamed {
             match touch.deed {
-                Deed::Deleted if touch.name == *from => event["to"] = format!("{kind}/{to}").into(),
-                Deed::Created if touch.name == *to => {
-                    event["from"] = format!("{kind}/{from}").into()
-                }
+                Deed::Deleted if touch.name == *from => event.to = Some(format!("{kind}/{to}")),
+                Deed::Created if touch.name == *to => event.from = Some(format!("{kind}/{from}")),
                 _ => {}
             }
         }
@@ -144,26 +149,29 @@ pub fn kinds(types: &str) -> Result<Vec<Kind>> {
 }
 
 /// Tells that changes are no longer kept. `given` is the position after which they were.
-pub fn lost(lost: &Lost, given: &str) -> Value {
-    json!({
-        "exception": "GoneException",
-        "message": "These changes are no longer kept",
-        "resource": given,
-        "oldest": lost.oldest.to_string(),
-        "now": lost.now.to_string(),
-    })
+pub fn lost(lost: &Lost, given: &str) -> ChangesLostError {
+    ChangesLostError {
+        exception: "GoneException",
+        message: "These changes are no longer kept",
+        gap: gap(lost, given),
+    }
 }
 
 /// The same as an event, after which the reader goes on from now.
-pub fn lost_event(lost: &Lost, given: &str) -> Value {
-    let life = lost.now.life;
-    json!({
-        "specversion": "1.0",
-        "id": lost.now.to_string(),
-        "source": format!("/hearth/{life}"),
-        "type": "changes.lost",
-        "resource": given,
-        "oldest": lost.oldest.to_string(),
-        "now": lost.now.to_string(),
-    })
+pub fn lost_event(lost: &Lost, given: &str) -> ChangesLostEvent {
+    ChangesLostEvent {
+        specversion: CLOUDEVENTS_VERSION,
+        id: lost.now.to_string(),
+        source: format!("/hearth/{}", lost.now.life),
+        kind: "changes.lost",
+        gap: gap(lost, given),
+    }
+}
+
+fn gap(lost: &Lost, given: &str) -> Gap {
+    Gap {
+        resource: given.to_owned(),
+        oldest: lost.oldest.to_string(),
+        now: lost.now.to_string(),
+    }
 }

@@ -7,9 +7,9 @@ mod stream;
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
+use super::bodies::changes::{ChangeBatch, ChangeEvent};
 use super::request::error::{ApiError, Result};
 use super::request::{Answer, Call};
 use crate::actions::changes::{FollowError, Reader};
@@ -47,7 +47,10 @@ async fn poll(call: Call) -> Result<Answer> {
     };
     match found {
         Ok((events, next)) => {
-            let found = json!({ "events": events, "next": next.to_string() });
+            let found = ChangeBatch {
+                events,
+                next: next.to_string(),
+            };
             Ok(Answer::json(StatusCode::OK, &found))
         }
         Err(FollowError::Lost(lost)) => {
@@ -64,7 +67,7 @@ async fn collect(
     filter: &Filter,
     limit: usize,
     until: Instant,
-) -> std::result::Result<(Vec<Value>, Position), FollowError> {
+) -> std::result::Result<(Vec<ChangeEvent>, Position), FollowError> {
     let service = &call.service;
     let grounds = service.grounds(&call.caller, &service.local());
     let (mut batch, mut examined) = (Batch::new(limit, usize::MAX), 0);

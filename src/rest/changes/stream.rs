@@ -3,13 +3,12 @@
 //! The first position and the heartbeat are named events with data, because some clients drop frames
 //! without data and would then reconnect without `Last-Event-ID`. `onmessage` receives changes only.
 
-use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
@@ -18,6 +17,7 @@ use super::position;
 use crate::actions::changes::{FollowError, Grounds, Lost, Reader};
 use crate::actions::{Caller, Service, ServiceError};
 use crate::base::position::Position;
+use crate::rest::bodies::changes::{StreamData, StreamPosition};
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::{Answer, Call};
 
@@ -54,7 +54,7 @@ pub async fn open(call: Call) -> Result<Answer> {
     let mut first = "retry: 1000\n".to_owned();
     let reader = match call.service.follow(position(given)?).await {
         Err(FollowError::Lost(lost)) => {
-            first += &frame(&lost.now, &lost_event(&lost, given));
+            first += &frame(&lost.now, &StreamData::Lost(lost_event(&lost, given)));
             call.service.follow(Some(lost.now)).await
         }
         found => found,
@@ -78,12 +78,14 @@ pub async fn open(call: Call) -> Result<Answer> {
     Ok(Answer::Live(first.chain(others).boxed_local()))
 }
 
-fn frame(id: &Position, event: &Value) -> String {
-    format!("id: {id}\ndata: {event}\n\n")
+fn frame(id: &Position, data: &StreamData) -> String {
+    format!("id: {id}\ndata: {}\n\n", json!(data))
 }
 
 fn position_event(name: &str, position: &Position) -> String {
-    let data = json!({ "position": position.to_string() });
+    let data = StreamData::Position(StreamPosition {
+        position: position.to_string(),
+    });
     format!("event: {name}\n{}", frame(position, &data))
 }
 
@@ -112,7 +114,7 @@ impl Watching {
                         }
                         let life = self.reader.position().life;
                         for (_, id, event) in self.filter.events(life, &news) {
-                            let _ = write!(text, "{}", frame(&id, &event)); // a text takes everything
+                            text += &frame(&id, &StreamData::Change(event));
                         }
                         self.reader.took(&news.entry, news.entry.touches.len());
                     }
@@ -146,6 +148,9 @@ impl Watching {
     async fn skip(&mut self, lost: &Lost) -> Option<String> {
         let given = self.reader.position().to_string();
         self.reader = self.service.follow(Some(lost.now)).await.ok()?;
-        Some(frame(&lost.now, &lost_event(lost, &given)))
+        Some(frame(
+            &lost.now,
+            &StreamData::Lost(lost_event(lost, &given)),
+        ))
     }
 }

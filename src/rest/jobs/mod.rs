@@ -8,9 +8,13 @@ mod upload;
 use std::sync::Arc;
 
 use actix_web::http::StatusCode;
-use serde_json::{Map, Value, json};
 use tokio::time::sleep;
 
+use super::bodies::DateTime;
+use super::bodies::import::CsvParsing;
+use super::bodies::jobs::{
+    self as body, CsvJobReport, JobFailure, JobFailures, JobState, Jobs, SubmittedJob,
+};
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, Call, DONE};
 use super::server::permission::{check_scope, limited};
@@ -48,10 +52,8 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     let mut intake = Intake::begin(&service, &caller, stops).await?;
     let job = intake.job();
     let taken = match call.is_table {
-        true => take_table(&mut call, upload, &mut intake).await,
-        false => lines::read(&call, upload, &mut intake)
-            .await
-            .map(|()| Map::new()),
+        true => take_table(&mut call, upload, &mut intake).await.map(Some),
+        false => lines::read(&call, upload, &mut intake).await.map(|()| None),
     };
     let report = match taken {
         Ok(report) => report,
@@ -73,16 +75,14 @@ pub async fn create(mut call: Call) -> Result<Answer> {
         .jobs
         .get(job)
         .ok_or_else(|| absent(&job.to_string()))?;
-    let mut entity = entity(job, found);
-    for (name, value) in report {
-        entity[name] = value;
-    }
-    if call.caller.is_trying() {
-        entity["failures"] = failed(&state, job);
-    }
+    let submitted = SubmittedJob {
+        job: entity(job, found),
+        failures: call.caller.is_trying().then(|| failed(&state, job)),
+        csv: report,
+    };
     call.headers
         .add("location", format!("/hearth/v1/jobs/{job}"));
-    Ok(Answer::json(StatusCode::ACCEPTED, &entity))
+    Ok(Answer::json(StatusCode::ACCEPTED, &submitted))
 }
 
 /// Whether the lines that have arrived are kept for a retry. After a timeout one may be under way.
@@ -110,22 +110,22 @@ async fn complete_dry_run(call: &Call, intake: &mut Intake<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Adds the rows of a CSV list to the job. Returns the fields that report how the list was read.
+/// Adds the rows of a CSV list to the job. Reports how the list was read.
 async fn take_table(
     call: &mut Call,
     upload: Upload,
     intake: &mut Intake<'_>,
-) -> Result<Map<String, Value>> {
+) -> Result<CsvJobReport> {
     let most = call.service.config().limits.bulk_body_bytes;
     let body = upload.whole(most).await;
     call.body = body.map_err(|error| unread(error.into(), call))?;
     intake.verify_retry(UploadDigest::default().with(&call.body))?;
     let (table, rules) = (staff::read(call)?, staff::rules(&call.query)?);
-    let mut report = staff::parse_report(&table);
+    let parsing = CsvParsing::from(&table);
     if intake.is_started() {
         let notices = call.service.staff_notices(&call.caller, table.people);
-        report.extend(staff::fields(&notices.await?));
-        return Ok(report);
+        let notices = notices.await?;
+        return Ok(CsvJobReport { parsing, notices });
     }
     let mut left_out = intake.known();
     let kept = call
@@ -138,8 +138,8 @@ async fn take_table(
             }
             intake.add(line, 0).await
         });
-    report.extend(staff::fields(&kept.await?));
-    Ok(report)
+    let notices = kept.await?;
+    Ok(CsvJobReport { parsing, notices })
 }
 
 fn unread(error: UploadError, call: &Call) -> ApiError {
@@ -162,8 +162,8 @@ pub async fn list(call: Call) -> Result<Answer> {
         .jobs
         .iter()
         .filter(|(_, job)| is_seen(job, &call.caller));
-    let all: Vec<Value> = seen.map(|(number, job)| entity(number, job)).collect();
-    Ok(Answer::json(StatusCode::OK, &json!({ "jobs": all })))
+    let jobs = seen.map(|(number, job)| entity(number, job)).collect();
+    Ok(Answer::json(StatusCode::OK, &Jobs { jobs }))
 }
 
 /// `GET /hearth/v1/jobs/{job}`
@@ -177,8 +177,8 @@ pub async fn get(call: Call) -> Result<Answer> {
 pub async fn failures(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let (number, _) = find(&call, &state)?;
-    let all = failed(&state, number);
-    Ok(Answer::json(StatusCode::OK, &json!({ "failures": all })))
+    let failures = failed(&state, number);
+    Ok(Answer::json(StatusCode::OK, &JobFailures { failures }))
 }
 
 /// `DELETE /hearth/v1/jobs/{job}`
@@ -207,39 +207,39 @@ fn absent(given: &str) -> ApiError {
     ApiError::not_found("JobNotFoundException", "There is no such job", given)
 }
 
-fn entity(number: u64, job: &Job) -> Value {
+fn entity(number: u64, job: &Job) -> body::Job {
     let state = match job.phase {
-        Phase::Arrives => "arriving",
-        Phase::Runs => "running",
-        Phase::Done => "done",
-        Phase::Stopped => "stopped",
+        Phase::Arrives => JobState::Arriving,
+        Phase::Runs => JobState::Running,
+        Phase::Done => JobState::Done,
+        Phase::Stopped => JobState::Stopped,
     };
-    json!({
-        "id": number.to_string(),
-        "state": state,
-        "total": job.total,
-        "done": job.done,
-        "failed": job.failed,
-        "by": job.by,
-        "begun": job.begun.to_stamp(),
-        "changed": job.changed.to_stamp(),
-    })
+    body::Job {
+        id: number.to_string(),
+        state,
+        total: job.total,
+        done: job.done,
+        failed: job.failed,
+        by: job.by.clone(),
+        begun: DateTime(job.begun),
+        changed: DateTime(job.changed),
+    }
 }
 
 /// The lines that failed, with the errors as the API words them.
-fn failed(state: &State, job: u64) -> Value {
+fn failed(state: &State, job: u64) -> Vec<JobFailure> {
     let failure = |(line, why): (u64, &Arc<Failure>)| {
         let error = match &**why {
             Failure::Wrong(flaw) => flaw.clone(),
             Failure::Refused(refusal) => errors::of_refusal(refusal),
         };
-        json!({
-            "line": line,
-            "status": error.status,
-            "exception": error.exception,
-            "message": error.message,
-            "resource": error.resource,
-        })
+        JobFailure {
+            line,
+            status: error.status,
+            exception: error.exception,
+            message: error.message,
+            resource: error.resource,
+        }
     };
     state.jobs.failures(job).map(failure).collect()
 }

@@ -463,7 +463,7 @@ pub static OWN_ROUTES: &[Route] = &[
             )
             .success(202)
             .takes_upload()
-            .gives_json::<bodies::jobs::Job>()
+            .gives_json::<bodies::jobs::SubmittedJob>()
             .refusals(&[409])
             .query(&[
                 string(

@@ -24,6 +24,7 @@ use crate::base::clock::Timestamp;
 use crate::base::ids::random_bytes;
 use crate::base::position::Position;
 use crate::base::worker::{Next, RunResult, Task, Worker};
+use crate::rest::bodies::changes::{WebhookDelivery, WebhookEvent};
 use crate::rest::changes::{Batch, Filter, lost_event};
 use crate::state::webhooks::{Command as Change, Failure, Progress, Standing, Webhook};
 use crate::state::{Command, State};
@@ -230,10 +231,10 @@ impl Delivery {
                 let now = batch_end.filter(is_retry).unwrap_or(lost.now);
                 let lost = Lost { now, ..lost };
                 self.commit_batch(now).await?;
-                let event = lost_event(&lost, &position.to_string());
+                let event = WebhookEvent::Lost(lost_event(&lost, &position.to_string()));
                 let next = Standing::at(lost.now);
                 let happened = Timestamp::now();
-                self.send(&lost.now.to_string(), &[event], next, happened)
+                self.send(&lost.now.to_string(), vec![event], next, happened)
                     .await;
                 return Ok(());
             }
@@ -257,7 +258,8 @@ impl Delivery {
         let happened = batch.happened.unwrap_or_else(Timestamp::now);
         let mut next = Standing::at(end);
         next.waiting = batch.is_full().then_some(happened);
-        self.send(&id, &batch.events, next, happened).await;
+        let events = batch.events.into_iter().map(WebhookEvent::Change);
+        self.send(&id, events.collect(), next, happened).await;
         Ok(())
     }
 
@@ -293,14 +295,12 @@ impl Delivery {
     }
 
     /// Tries once. If the receiver accepts, `next` is how things are then.
-    async fn send(
-        &self,
-        id: &str,
-        events: &[serde_json::Value],
-        next: Standing,
-        happened: Timestamp,
-    ) {
-        let body = json!({ "events": events, "next": next.position.to_string() }).to_string();
+    async fn send(&self, id: &str, events: Vec<WebhookEvent>, next: Standing, happened: Timestamp) {
+        let delivery = WebhookDelivery {
+            events,
+            next: next.position.to_string(),
+        };
+        let body = json!(delivery).to_string();
         // A secret that was rotated before the event signs it already.
         let now = self.service.local().webhooks.get(self.id).cloned();
         let webhook = now.unwrap_or_else(|| Arc::clone(&self.webhook));
