@@ -48,7 +48,9 @@ def statements(exchange):
     if exchange.status < 400:
         bodies.append((exchange.request, f'NonNullable<{operation}["requestBody"]>'))
     for message, part in bodies:
-        if message.media_type:
+        if message.media_type == "application/xml":
+            yield f'"application/xml" satisfies keyof {part}["content"];'
+        elif message.media_type:
             value = message.body if message.media_type == JSON else "text"
             yield f'({json.dumps(value)}) satisfies {part}["content"]["{message.media_type}"];'
     if not exchange.response.media_type:

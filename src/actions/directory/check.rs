@@ -20,17 +20,22 @@ use crate::ldap::{Connection, LdapError, Security, Server};
 const NAMED_MAX: usize = 3;
 const VIA: &str = "directory check";
 
-/// What came of a check. It ends with the first step that fails.
+/// The result of testing the directory settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Check {
+    /// The steps in order, up to the first that failed.
     pub steps: Vec<Step>,
 }
 
+/// One step of the directory check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[schemars(rename = "DirectoryCheckStep")]
 pub struct Step {
+    /// What was tested.
     pub step: &'static str,
+    /// Whether the step succeeded.
     pub good: bool,
+    /// What was found, or what is wrong and what to change.
     pub says: String,
 }
 

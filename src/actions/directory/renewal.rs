@@ -33,30 +33,36 @@ const NAMED_MAX: usize = 100;
 /// How many accounts are deleted in one renewal.
 const REMOVED_MAX: usize = 1000;
 
-/// What came of a renewal.
+/// The result of a directory synchronization.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "DirectorySyncResult")]
 pub struct Summary {
-    /// How many people the directory has.
+    /// How many users the directory has.
     pub people: usize,
+    /// How many accounts were created.
     pub came: usize,
+    /// How many accounts were updated.
     pub changed: usize,
     /// How many accounts followed a new username.
     pub renamed: usize,
-    /// Who is locked since, because the directory lacks him.
+    /// How many accounts were locked because their entry is missing.
     pub left: usize,
-    /// Whose accounts were deleted, because the directory has lacked them for long.
+    /// How many accounts were deleted because their entry has been missing for too long.
     pub removed: usize,
+    /// How many groups the directory has.
     pub groups: usize,
+    /// How many groups were changed.
     pub changed_groups: usize,
     /// How many groups followed a new name.
     pub renamed_groups: usize,
-    /// What was not done, because it would hit too many.
+    /// Changes that were held back because they affect too many accounts or groups.
     pub held: Vec<String>,
-    /// How many entries were left out. The first are named.
+    /// How many entries were skipped.
     pub left_out: usize,
+    /// Why the first of them were skipped.
     pub reasons: Vec<String>,
+    /// Problems that did not stop the synchronization.
     pub warnings: Vec<String>,
 }
 

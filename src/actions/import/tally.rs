@@ -29,18 +29,24 @@ pub enum Fate {
     Expired,
 }
 
-/// What became of all things of one kind.
+/// The outcomes of all imported objects of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "ImportTally")]
 pub struct Tally {
+    /// How many were created.
     pub new: u64,
+    /// How many existed already, unchanged.
     pub same: u64,
+    /// How many replaced a different object.
     pub replaced: u64,
+    /// How many were not imported because a different object exists.
     pub different: u64,
+    /// How many were invalid.
     pub refused: u64,
-    /// Those whose account, group or room does not exist.
+    /// How many belong to an account, group or room that does not exist.
     pub skipped: u64,
+    /// How many messages the archive's retention has removed since an earlier import.
     pub expired: u64,
     /// The names of those that differ.
     pub differing: Vec<String>,
@@ -48,15 +54,16 @@ pub struct Tally {
     pub reasons: Vec<(String, String)>,
 }
 
-/// What became of the lines of a request, by their kinds.
+/// The result of one import request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 #[schemars(rename = "ImportResult")]
 pub struct Done {
+    /// The outcomes by kind of object.
     pub kinds: BTreeMap<String, Tally>,
     /// How many messages, from the first on, the client need not send.
     pub messages: u64,
-    /// For how many days the archive keeps messages; 0 for ever.
+    /// For how many days the archive keeps messages; 0 for no limit.
     pub archive_days: u32,
 }
 

@@ -79,17 +79,20 @@ pub struct Rules {
     pub most: Option<usize>,
 }
 
-/// What was done, or would be.
+/// What a CSV import changed, or would change.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Taken {
+    /// The users who were created.
     pub created: Vec<String>,
+    /// The users who were updated.
     pub changed: Vec<Changed>,
-    /// Who was locked out or deleted.
+    /// The users who were locked out or deleted.
     pub left: Vec<String>,
-    /// How many were as the list says.
+    /// How many users already matched the file.
     pub same: usize,
-    /// How many users are not in the list, and stay.
+    /// How many users are not in the file and were kept.
     pub absent: usize,
+    /// The rows that were rejected.
     pub refused: Vec<Refused>,
     #[serde(flatten)]
     pub notices: Notices,
@@ -104,18 +107,21 @@ pub struct Notices {
     /// Inactive users without an account. None is created for them.
     #[serde(default)]
     pub skipped: Vec<String>,
+    /// Groups in the file that do not exist yet.
     #[serde(default, rename = "newGroups")]
     pub new_groups: Vec<String>,
 }
 
+/// A user whom a CSV import updated.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "CsvChangedUser")]
 pub struct Changed {
     pub username: String,
-    /// What is new, in words.
+    /// A description of each change.
     pub changes: Vec<String>,
 }
 
+/// A row that a CSV import rejected.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "CsvRefusedRow")]
 pub struct Refused {
