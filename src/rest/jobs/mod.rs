@@ -163,7 +163,7 @@ pub async fn list(call: Call) -> Result<Answer> {
         .iter()
         .filter(|(_, job)| is_seen(job, &call.caller));
     let jobs = seen.map(|(number, job)| entity(number, job)).collect();
-    Ok(Answer::json(StatusCode::OK, &Jobs { jobs }))
+    Ok(Answer::json_list(Jobs { jobs }))
 }
 
 /// `GET /hearth/v1/jobs/{job}`
@@ -178,7 +178,7 @@ pub async fn failures(call: Call) -> Result<Answer> {
     let state = call.state().await?;
     let (number, _) = find(&call, &state)?;
     let failures = failed(&state, number);
-    Ok(Answer::json(StatusCode::OK, &JobFailures { failures }))
+    Ok(Answer::json_list(JobFailures { failures }))
 }
 
 /// `DELETE /hearth/v1/jobs/{job}`
