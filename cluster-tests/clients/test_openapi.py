@@ -6,6 +6,7 @@ import pathlib
 
 import jsonschema_rs
 import pytest
+import schemathesis
 
 import api_tour
 from api_tour import EVENTS, HEARTH, JSON, LINES, OPENFIRE, TOURS, Message
@@ -78,6 +79,10 @@ class Contract:
 
 def parameters(operation, place):
     return [parameter["name"] for parameter in operation["parameters"] if parameter["in"] == place]
+
+
+def test_the_document_is_valid_openapi(document):
+    schemathesis.openapi.from_dict(json.loads(json.dumps(document))).validate()
 
 
 def test_the_tours_call_every_operation(base, document):
