@@ -124,7 +124,7 @@ def test_skipped_messages_are_added_once_and_before_live_ones(tmp_path):
 def test_a_room_that_was_missing_gets_its_history_before_newer_messages(empty, tmp_path):
     past = dated([message("ann", "ann", "note")])
     said = [{"roomid": 1, "sender": f"ann@{DOMAIN}/a", "nickname": "Ann", "logtime": past[0]["sentdate"] - 1000, "body": "old"}]
-    room = [{"serviceid": 1, "roomid": 1, "name": "tea"}]
+    room = [{"serviceid": 1, "roomid": 1, "name": "tea", "logenabled": 1}]
     dump = write_dump(tmp_path, EXTERNAL_USERS, ofmessagearchive=past, ofmucservice=SERVICE, ofmucroom=room, ofmucconversationlog=said)
     create_user(empty, "ann")
     assert counts(run(empty, dump, "--yes", "--without", "rooms")["messages"]) == {"new": 1, "skipped": 1}
