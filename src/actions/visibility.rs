@@ -1,18 +1,33 @@
-//! Who may see the presence of whom: by rosters, shared groups and block lists.
+//! Who may see the presence of whom: by rosters, shared groups and privacy lists.
 
 use std::collections::BTreeSet;
 
-use crate::base::jid::{BareJid, Jid};
+use crate::base::jid::BareJid;
 use crate::state::State;
+use crate::state::blocks::StanzaKind;
 use crate::state::groups::{Crowd, Viewer};
+use crate::state::sessions::Session;
 
 /// Whether one client may see how available another one is.
-pub fn may_see(state: &State, watcher: &Jid, user: &Jid) -> bool {
-    let (one, other) = (&watcher.bare, &user.bare);
-    one == other
-        || is_granted(state, one, other)
-            && !state.blocks.is_blocked(one, user)
-            && !state.blocks.is_blocked(other, watcher)
+pub fn may_see(state: &State, watcher: &Session, user: &Session) -> bool {
+    let (one, other) = (&watcher.jid.bare, &user.jid.bare);
+    one == other || is_granted(state, one, other) && lists_allow_presence(state, watcher, user)
+}
+
+/// Whether the privacy lists of both sessions let the presence of `user` through to `watcher`. A session
+/// can come from an event or another state: the list that is active in `state` counts.
+pub fn lists_allow_presence(state: &State, watcher: &Session, user: &Session) -> bool {
+    let allows = |own: &Session, peer: &Session, kind| {
+        let has_lists = state
+            .blocks
+            .lists(own.jid.node().unwrap_or_default())
+            .is_some();
+        !has_lists || {
+            let latest = state.sessions.latest(own).map_or(own, |latest| latest);
+            state.session_allows(latest, &peer.jid, kind)
+        }
+    };
+    allows(user, watcher, StanzaKind::PresenceOut) && allows(watcher, user, StanzaKind::PresenceIn)
 }
 
 /// Whether somebody may know when a user is here.
@@ -25,9 +40,12 @@ pub fn is_granted(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     is_subscribed(state, watcher, user) || state.groups.sees(Viewer::user(watcher), user)
 }
 
-/// Whether one of the two blocks the other.
+/// Whether the default list of one of the two denies all traffic with the other.
 pub fn is_blocked(state: &State, one: &BareJid, other: &BareJid) -> bool {
-    let blocks = |by: &BareJid, who: &BareJid| state.blocks.is_blocked(by, &who.clone().into());
+    let blocks = |by: &BareJid, who: &BareJid| {
+        let filter = state.privacy_filter(by, &who.clone().into());
+        !filter.allows(None, StanzaKind::Other)
+    };
     blocks(one, other) || blocks(other, one)
 }
 

@@ -14,6 +14,7 @@ mod merge;
 mod openfire;
 mod parts;
 mod passwords;
+mod privacy;
 mod problem;
 mod report;
 mod row;

@@ -156,6 +156,7 @@ mod tests {
                 children: None,
             },
             carbons: false,
+            privacy_list: None,
             last_message: 0,
             deliveries: Deliveries::default(),
         };

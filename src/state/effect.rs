@@ -13,6 +13,7 @@ use super::CollectionId::{
 };
 use super::Mark;
 use super::audit::NewEntry;
+use super::blocks::Filtering;
 use super::changes::{AffectedRosters, Touched};
 use super::devices::DeviceLogin;
 use super::jobs::Progress;
@@ -101,6 +102,21 @@ pub enum Effect {
     /// A room or the server has a message for a name of this server. Who blocks the sender does not get
     /// it.
     MessageOffered(Arc<Message>),
+    /// The recipient of an offered message has privacy lists that depend on the roster,
+    FilterNeedsContact(Box<Filtering>),
+    /// and on shared groups.
+    FilterNeedsGroups(Box<Filtering>),
+    /// An offered message goes to the sessions whose privacy lists allow it.
+    FilterReady(Box<Filtering>),
+    /// A session has another active privacy list, or none.
+    PrivacyListActivated {
+        jid: Jid,
+        name: Option<Arc<str>>,
+    },
+    PrivacyListRemoved {
+        owner: Localpart,
+        name: Arc<str>,
+    },
     /// A message is for a name of this server, which may have an account.
     MessageSent(Arc<Message>),
     /// A message is for an account, which may be online.
@@ -284,6 +300,11 @@ impl Effect {
             Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
             Self::AvatarChanged { .. } | Self::VcardRenewed { .. } => &[Vcards],
             Self::MessageOffered(_) => &[Blocks],
+            Self::FilterNeedsContact(_) => &[Rosters],
+            Self::FilterNeedsGroups(_) => &[Groups],
+            Self::FilterReady(_)
+            | Self::PrivacyListActivated { .. }
+            | Self::PrivacyListRemoved { .. } => &[Sessions],
             Self::MessageSent(_) | Self::RostersAffected(_) => &[Users],
             Self::MessageArrived(_)
             | Self::PrivateMessageSent { .. }
@@ -310,6 +331,9 @@ impl Effect {
             Self::SessionAvailable(_)
             | Self::RoomMessageModerated { .. }
             | Self::MessageOffered(_)
+            | Self::FilterNeedsContact(_)
+            | Self::FilterNeedsGroups(_)
+            | Self::FilterReady(_)
             | Self::MessageSent(_)
             | Self::MessageArrived(_)
             | Self::MessageRouted { .. }

@@ -46,6 +46,12 @@ pub enum Event {
         blocked: Vec<Jid>,
         unblocked: Vec<Jid>,
     },
+    /// A user's privacy lists have changed, or which of them apply.
+    PrivacyChanged {
+        owner: Localpart,
+        /// The lists that were created, changed or removed.
+        edited: Vec<Arc<str>>,
+    },
     VcardChanged(Localpart),
     /// A user has another picture, or none any more.
     AvatarChanged(Localpart),

@@ -8,11 +8,13 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::blocks::{self, Lists};
 use super::devices::Shown;
 use super::groups::{Group, Ties};
 use super::keys::Key;
 use super::quotas::{DailyUsage, QuotaLimits};
 use super::rooms::{Address, Room};
+use super::rosters::Contact;
 use super::sessions::Session;
 use super::users::User;
 use super::{CollectionId, Item};
@@ -45,8 +47,10 @@ pub enum Question {
     SessionsOf(Localpart),
     /// Whether this incarnation of a node is up.
     IsUp(Uuid, u64),
-    /// Whether a user of this server blocks somebody (XEP-0191).
-    IsBlocked { by: BareJid, who: Jid },
+    /// The privacy lists of a user, and whatever else is needed to apply them to `peer`.
+    Privacy { owner: BareJid, peer: BareJid },
+    /// An item of a user's stored roster.
+    Contact { owner: BareJid, contact: BareJid },
     /// Whether this user of the server is an administrator.
     IsAdmin(BareJid),
     /// The API key of this name.
@@ -68,6 +72,22 @@ pub enum Question {
 }
 
 impl Question {
+    pub fn privacy(owner: &BareJid, peer: &BareJid) -> Self {
+        let (owner, peer) = (owner.clone(), peer.clone());
+        Self::Privacy { owner, peer }
+    }
+
+    /// The questions that an answer raises. Few accounts have privacy lists, so messages to the others
+    /// do not pay for what those need.
+    pub(super) fn follow_up(&self, answer: &Answer) -> Vec<Self> {
+        match (self, answer) {
+            (Self::Privacy { owner, peer }, Answer::PrivacyLists(Some(lists))) => {
+                blocks::follow_up(owner, peer, lists)
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// The collection that answers.
     pub fn collection(&self) -> CollectionId {
         match self {
@@ -80,7 +100,8 @@ impl Question {
             Self::HasService(_) | Self::ServicesFull => CollectionId::Services,
             Self::Session(_) | Self::SessionsOf(_) => CollectionId::Sessions,
             Self::IsUp(..) => CollectionId::Nodes,
-            Self::IsBlocked { .. } => CollectionId::Blocks,
+            Self::Privacy { .. } => CollectionId::Blocks,
+            Self::Contact { .. } => CollectionId::Rosters,
             Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) | Self::Welcome => {
                 CollectionId::Properties
             }
@@ -103,6 +124,8 @@ pub enum Answer {
     Group(Option<Arc<Group>>),
     Groups(Vec<NamedGroup>),
     Ties(Ties),
+    Contact(Option<Arc<Contact>>),
+    PrivacyLists(Option<Arc<Lists>>),
     Room(Option<Arc<Room>>),
     Session(Option<Arc<Session>>),
     Sessions(Vec<Arc<Session>>),
@@ -139,7 +162,7 @@ impl Extend<(Question, Answer)> for Facts {
 }
 
 impl Facts {
-    fn get(&self, question: &Question) -> &Answer {
+    pub(super) fn get(&self, question: &Question) -> &Answer {
         let found = self
             .answers
             .binary_search_by(|(asked, _)| asked.cmp(question));
@@ -253,10 +276,5 @@ impl Facts {
 
     pub fn is_up(&self, node: Uuid, incarnation: u64) -> bool {
         self.is(&Question::IsUp(node, incarnation))
-    }
-
-    pub fn is_blocked(&self, by: &BareJid, who: &Jid) -> bool {
-        let (by, who) = (by.clone(), who.clone());
-        self.is(&Question::IsBlocked { by, who })
     }
 }

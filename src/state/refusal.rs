@@ -176,4 +176,10 @@ pub enum Refusal {
     #[error(transparent)]
     #[serde(serialize_with = "Since::<3>::variant")]
     QuotaExceeded(#[from] QuotaExceeded),
+    #[error("no such privacy list: {0}")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    PrivacyListNotFound(String),
+    #[error("the privacy list {0} applies to another session")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    PrivacyListInUse(String),
 }

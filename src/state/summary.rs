@@ -5,8 +5,8 @@
 use std::fmt::{self, Write};
 
 use super::{
-    Authority, Command, Proposal, blocks, devices, files, jobs, logins, messages, private, pubsub,
-    rooms, rosters, sessions, vcards,
+    Authority, Command, Proposal, devices, files, jobs, logins, messages, private, pubsub, rooms,
+    rosters, sessions, vcards,
 };
 
 impl Proposal {
@@ -71,12 +71,8 @@ fn sender(command: &Command) -> Option<String> {
             | rosters::Command::Set { owner, .. }
             | rosters::Command::Send { owner, .. },
         ) => owner,
-        Command::Blocks(
-            blocks::Command::Block { username, .. }
-            | blocks::Command::Unblock { username, .. }
-            | blocks::Command::UnblockAll(username),
-        )
-        | Command::Vcards(
+        Command::Blocks(command) => return Some(command.owner().to_owned()),
+        Command::Vcards(
             vcards::Command::Set { username, .. } | vcards::Command::Delete(username),
         )
         | Command::Private(private::Command::Set { username, .. })

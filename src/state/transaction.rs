@@ -264,7 +264,15 @@ impl Transaction {
     /// Takes what came of the last step.
     pub fn record(&mut self, report: Report) {
         match report {
-            Report::Answers(answers) => self.facts.extend(answers),
+            Report::Answers(answers) => {
+                let raised = answers
+                    .iter()
+                    .flat_map(|(question, answer)| question.follow_up(answer));
+                self.questions.extend(raised);
+                self.questions.sort_unstable();
+                self.questions.dedup();
+                self.facts.extend(answers);
+            }
             Report::Output(Ok(output)) => self.collect(output),
             Report::Output(Err(refusal)) => {
                 self.applied.outcome = Err(refusal);

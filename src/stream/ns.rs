@@ -54,6 +54,8 @@ pub const ROSTER: &str = "jabber:iq:roster";
 pub const ROSTER_VERSIONS: &str = "urn:xmpp:features:rosterver";
 /// Approval of subscriptions before they are asked for (RFC 6121 §3.4), as a feature of the stream.
 pub const PRE_APPROVAL: &str = "urn:xmpp:features:pre-approval";
+/// Privacy lists (XEP-0016).
+pub const PRIVACY: &str = "jabber:iq:privacy";
 /// Block lists (XEP-0191).
 pub const BLOCKING: &str = "urn:xmpp:blocking";
 /// Says that a stanza is for somebody whom its sender blocks.

@@ -1,6 +1,6 @@
-//! Block lists (XEP-0191): what follows for clients when one changes.
+//! Blocklists (XEP-0191) and privacy lists (XEP-0016): pushes, and the check of outgoing stanzas.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::ns;
@@ -9,9 +9,10 @@ use super::rosters::PushId;
 use super::server::Server;
 use super::session::Session;
 use super::stream::{Element, StanzaCondition, StanzaError, StanzaErrorType};
-use crate::actions::visibility::{is_granted, watched};
-use crate::base::jid::{BareJid, Jid, Localpart};
+use crate::actions::privacy::xml;
+use crate::base::jid::{Jid, Localpart};
 use crate::state::State;
+use crate::state::blocks::StanzaKind;
 
 /// An element with the addresses that come to a block list or leave it.
 pub fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Jid>) -> Element {
@@ -22,7 +23,7 @@ pub fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Jid>) -> 
 /// Refuses a stanza to somebody whom its sender blocks (§3.5).
 pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let state = session.service().local();
-    if !state.blocks.is_blocked(&session.jid.bare, to) {
+    if state.privacy_allows(&session.jid, to, StanzaKind::Other) {
         return Ok(());
     }
     let error = StanzaError::new(StanzaCondition::NotAcceptable).with_type(StanzaErrorType::Cancel);
@@ -30,8 +31,7 @@ pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
 }
 
 impl Server {
-    /// Tells the clients of a user what has changed in his list, and those concerned whom they see
-    /// from now on.
+    /// Pushes a change of the blocklist to the user's clients that have requested it.
     pub fn tell_blocks(
         &self,
         state: &State,
@@ -42,42 +42,35 @@ impl Server {
         let owner = self.service.jid(owner);
         let pushes = [("block", blocked), ("unblock", unblocked)];
         for (name, jids) in pushes.into_iter().filter(|(_, jids)| !jids.is_empty()) {
-            let push = Element::new("iq", ns::CLIENT)
-                .with_attr("type", "set")
-                .with_attr("id", format!("{id}-{name}"));
-            let push = Outgoing::from(push.with_child(list(name, jids)));
+            let push = push(format!("{id}-{name}"), list(name, jids));
             for (_, client) in self.clients_of(state, &owner) {
                 if client.has_blocks.load(Ordering::SeqCst) {
                     client.outbox.push(push.clone());
                 }
             }
         }
-        for other in self.concerned(state, &owner, blocked.iter().chain(unblocked)) {
-            for (watcher, user) in [(&other, &owner), (&owner, &other)] {
-                if is_granted(state, watcher, user) {
-                    self.show(state, watcher, user);
-                }
+    }
+
+    /// Pushes the names of edited privacy lists to all of the user's clients (XEP-0016 §2.6).
+    pub fn push_privacy_lists(
+        &self,
+        state: &State,
+        owner: &Localpart,
+        edited: &[Arc<str>],
+        id: PushId,
+    ) {
+        let owner = self.service.jid(owner);
+        for (at, name) in edited.iter().enumerate() {
+            let query = xml::query([xml::reference("list", name)]);
+            let push = push(format!("{id}-privacy-{at}"), query);
+            for (_, client) in self.clients_of(state, &owner) {
+                client.outbox.push(push.clone());
             }
         }
     }
+}
 
-    /// Who is named by these entries of a block list. Of a whole domain that is who is connected here,
-    /// and whom the owner of the list sees.
-    fn concerned<'j>(
-        &self,
-        state: &State,
-        owner: &BareJid,
-        entries: impl Iterator<Item = &'j Jid>,
-    ) -> BTreeSet<BareJid> {
-        let (people, domains): (Vec<_>, Vec<_>) = entries.partition(|jid| jid.node().is_some());
-        let mut concerned: BTreeSet<_> = people.iter().map(|jid| jid.bare.clone()).collect();
-        if !domains.is_empty() {
-            let here = self.all_clients(state);
-            let here = here.map(|(session, _)| session.jid.bare.clone());
-            let is_named = |who: &BareJid| domains.iter().any(|jid| jid.domain() == who.domain());
-            concerned.extend(here.chain(watched(state, owner)).filter(is_named));
-        }
-        concerned.remove(owner);
-        concerned
-    }
+fn push(id: String, payload: Element) -> Outgoing {
+    let iq = Element::new("iq", ns::CLIENT).with_attr("type", "set");
+    iq.with_attr("id", id).with_child(payload).into()
 }

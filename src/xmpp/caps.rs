@@ -10,6 +10,7 @@ use super::iq::register;
 use super::stream::Element;
 use super::{contact_addresses, ns, pubsub};
 use crate::actions::Service;
+use crate::actions::privacy::has_privacy_lists;
 use crate::actions::pubsub::access::has_accounts;
 use crate::actions::relays::relays;
 use crate::state::State;
@@ -39,12 +40,13 @@ const SERVER: &[&str] = &[
 /// What stands for the program.
 pub const NODE: &str = "urn:hearth:server";
 
-/// Which of the features are on that depend on properties.
-fn options(state: &State) -> [bool; 3] {
+/// Which of the features are on that depend on properties or on the store format.
+fn options(state: &State) -> [bool; 4] {
     [
         register::is_on(state),
         !relays(state).is_empty(),
         has_accounts(state),
+        has_privacy_lists(state),
     ]
 }
 
@@ -53,7 +55,7 @@ pub fn server_info(state: &State) -> Element {
     info_with(options(state)).with_children(contact_addresses::form(state))
 }
 
-fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
+fn info_with([registers, has_relays, has_pep, has_privacy]: [bool; 4]) -> Element {
     let mut identities = vec![identity("server", "im").with_attr("name", NAME)];
     let mut features = SERVER.to_vec();
     if registers {
@@ -61,6 +63,9 @@ fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
     }
     if has_relays {
         features.push(ns::RELAYS);
+    }
+    if has_privacy {
+        features.push(ns::PRIVACY);
     }
     if has_pep {
         // Older clients look for it here, and not at their accounts.
@@ -73,13 +78,13 @@ fn info_with([registers, has_relays, has_pep]: [bool; 3]) -> Element {
 
 pub fn of_server(service: &Service) -> Element {
     // Every login needs one of these.
-    static VERSIONS: [OnceLock<String>; 8] = [const { OnceLock::new() }; 8];
+    static VERSIONS: [OnceLock<String>; 16] = [const { OnceLock::new() }; 16];
     let state = service.local();
     let options = options(&state);
-    let [a, b, c] = options.map(usize::from);
+    let [a, b, c, d] = options.map(usize::from);
     let version = match contact_addresses::form(&state) {
         Some(form) => version(&info_with(options).with_child(form)),
-        None => VERSIONS[4 * a + 2 * b + c]
+        None => VERSIONS[8 * a + 4 * b + 2 * c + d]
             .get_or_init(|| version(&info_with(options)))
             .clone(),
     };

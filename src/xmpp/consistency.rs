@@ -9,6 +9,7 @@ use super::stream::Element;
 use super::{ns, rooms};
 use crate::actions::ServiceError;
 use crate::base::jid::Jid;
+use crate::state::blocks::StanzaKind;
 
 impl Session {
     /// Brings the state of this node up to date, if the stanza needs that. Stanzas that came together
@@ -52,7 +53,7 @@ impl Session {
             return is_for_all && (is_logged(stanza) || is_chat_state(stanza));
         }
         let is_form = stanza.child("x", ns::DATA).is_some();
-        if is_form || state.blocks.is_blocked(&self.jid.bare, to) {
+        if is_form || !state.privacy_allows(&self.jid, to, StanzaKind::Other) {
             return false;
         }
         if !is_chat_state(stanza) {

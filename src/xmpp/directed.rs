@@ -54,6 +54,22 @@ impl Directed {
         shown
     }
 
+    /// Forgets the selected pairs of sender and recipient, and returns them.
+    pub fn take_if(&self, is_selected: impl Fn(&Jid, u64) -> bool) -> Vec<(Jid, u64)> {
+        let mut taken = Vec::new();
+        self.lock().retain(|sender, recipients| {
+            let selected = recipients
+                .iter()
+                .filter(|stream| is_selected(sender, **stream));
+            for stream in Vec::from_iter(selected.copied()) {
+                recipients.remove(&stream);
+                taken.push((sender.clone(), stream));
+            }
+            !recipients.is_empty()
+        });
+        taken
+    }
+
     /// Forgets a sender who has gone. The result is who has to know.
     pub fn take(&self, sender: &Jid) -> BTreeSet<u64> {
         self.lock().remove(sender).unwrap_or_default()

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::outbox::Outgoing;
+use super::presence::Transition;
 use super::rooms::InRoom;
 use super::rosters::PushId;
 use super::server::Server;
@@ -23,15 +24,17 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
         .lock()
         .set_next(state.pubsub.payloads().end);
     server.set_told(state.index);
+    let mut before = state;
     while let Some(update) = updates.recv().await {
         match update {
             Update::Applied { events, state } => {
-                server.tell_all(&state, &events);
+                server.tell_all(&before, &state, &events);
                 server
                     .interests
                     .lock()
                     .set_next(state.pubsub.payloads().end);
                 server.set_told(state.index);
+                before = state;
             }
             Update::Replaced(state) => {
                 tracing::warn!("this node got a snapshot: its XMPP clients have to connect anew");
@@ -41,16 +44,24 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
                     .end_all(&error.with_text("the server has missed events"));
                 server.interests.lock().clear();
                 server.set_told(state.index);
+                before = state;
             }
         }
     }
 }
 
 impl Server {
-    fn tell_all(&self, state: &State, events: &[(u64, Event)]) {
+    fn tell_all(&self, before: &State, state: &State, events: &[(u64, Event)]) {
         for (at, (index, event)) in events.iter().enumerate() {
             let id = PushId { index: *index, at };
             self.tell(state, event, id, &events[at + 1..]);
+            self.apply_privacy_lists(
+                Transition {
+                    before,
+                    after: state,
+                },
+                event,
+            );
         }
     }
 
@@ -84,7 +95,7 @@ impl Server {
                     (true, false) => self.unlist_client(session),
                     _ => {}
                 }
-                self.tell_presence(state, session, presence);
+                self.tell_presence(state, final_form(state, session, later), presence);
             }
             Event::RosterChanged {
                 owner,
@@ -106,6 +117,9 @@ impl Server {
                 blocked,
                 unblocked,
             } => self.tell_blocks(state, owner, (blocked, unblocked), id),
+            Event::PrivacyChanged { owner, edited } => {
+                self.push_privacy_lists(state, owner, edited, id)
+            }
             Event::Message(sent) => self.deliver_message(state, sent),
             Event::MessagesWaited { session, messages } => self.deliver_waited(session, messages),
             Event::MessageRefused {
@@ -167,4 +181,23 @@ impl Server {
             client.outbox.push(outgoing.clone());
         }
     }
+}
+
+/// A session as it is at the end of the batch, or as it was when it ended. All its presence in the batch
+/// then passes the same privacy list, so nobody sees it arrive without seeing it leave.
+fn final_form<'s>(
+    state: &'s State,
+    session: &'s Session,
+    later: &'s [(u64, Event)],
+) -> &'s Session {
+    let ended = || {
+        later.iter().find_map(|(_, event)| match event {
+            Event::SessionEnded { session: ended, .. } if ended.serial == session.serial => {
+                Some(ended)
+            }
+            _ => None,
+        })
+    };
+    let last = state.sessions.latest(session).or_else(ended);
+    last.map_or(session, |last| last)
 }

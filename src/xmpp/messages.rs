@@ -11,7 +11,7 @@ use super::session::Session;
 use super::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 use crate::base::jid::Jid;
 use crate::state::messages::{Handling, NewMessage};
-use crate::state::sessions::{copied, recipients};
+use crate::state::sessions::{copied, permitted, recipients};
 
 /// What becomes of a message.
 pub enum Fate {
@@ -71,14 +71,17 @@ impl Session {
     fn send_directly(&self, stanza: &Element, addressee: Jid) -> Fate {
         let (state, to) = (self.service().local(), &addressee);
         let user = to.node().unwrap_or_default();
-        let is_blocked = state.blocks.is_blocked(&to.bare, &self.jid);
-        let sessions = state.sessions.of(user).filter(|_| !is_blocked);
-        let sessions: Vec<_> = sessions.cloned().collect();
+        let sessions: Vec<_> = state.sessions.of(user).cloned().collect();
         let kind = stanza.attr("type").unwrap_or_default();
         let found = recipients(&sessions, to, is_of_conversation(stanza));
         let found =
             found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
-        let Some(found) = found.filter(|found| !found.is_empty()) else {
+        let filter = state.privacy_filter(&to.bare, &self.jid);
+        let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
+            let copied = copied(&sessions, &self.jid, &found);
+            permitted(&filter, found, copied)
+        });
+        let Some((found, copied)) = targets else {
             // Who is away misses nothing. But whoever waits for an answer must get one.
             return match kind {
                 "groupchat" => refuse(stanza, StanzaCondition::ServiceUnavailable),
@@ -92,7 +95,6 @@ impl Session {
         let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
         self.server.deliver(&found, &outgoing);
         if is_of_conversation(&stanza) && !is_private(&stanza) {
-            let copied = copied(&sessions, &self.jid, &found);
             let of_sender = self.server.copied_of_sender(&state, &self.jid, &addressee);
             let direction = Direction::to_recipient(&self.jid, &addressee);
             let kind = stanza.attr("type");

@@ -10,7 +10,7 @@
 //! delivery     messages ─▶ submission ─▶ the log ─▶ dispatcher ─▶ delivery, carbons ─▶ outbox ─▶ backlog
 //!              retraction: tombstones for retracted messages
 //!              routing: what goes from client to client without the log
-//! presence     presence, directed; rosters, blocking: what follows when a list changes
+//! presence     presence, directed; rosters, blocking (with privacy lists): what follows when a list changes
 //! requests     iq, with a file for each subject; forms, pages, caps
 //! files        what clients send to each other by an address, over HTTPS
 //! rooms        rooms, with requests, messages and presence of their own

@@ -9,7 +9,6 @@ use super::server::Server;
 use super::stream::Element;
 use crate::actions::rosters::{self, Seen};
 use crate::base::jid::{BareJid, Localpart};
-use crate::state::rosters::Subscription;
 use crate::state::{Event, State};
 
 /// Up to how many contacts a push names the version of the whole list. To compute it takes time in
@@ -72,19 +71,10 @@ fn item(jid: &BareJid, seen: &Seen) -> Element {
     Element::new("item", ns::ROSTER)
         .with_attr("jid", jid.as_str())
         .with_optional_attr("name", contact.nickname.as_deref())
-        .with_attr("subscription", name(contact.subscription))
+        .with_attr("subscription", contact.subscription.as_str())
         .with_optional_attr("ask", contact.asked.then_some("subscribe"))
         .with_optional_attr("approved", contact.approved.then_some("true"))
         .with_children(own.chain(shared.clone()).map(group))
-}
-
-fn name(subscription: Subscription) -> &'static str {
-    match subscription {
-        Subscription::None => "none",
-        Subscription::To => "to",
-        Subscription::From => "from",
-        Subscription::Both => "both",
-    }
 }
 
 /// Which contact of a user an event is about.

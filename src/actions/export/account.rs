@@ -9,6 +9,7 @@ use super::personal;
 use super::secrets::without_passwords;
 use super::xml::Xml;
 use super::{Contents, Source};
+use crate::actions::privacy;
 use crate::base::jid::{BareJid, Localpart};
 use crate::base::secrets::ScramHash;
 use crate::state::State;
@@ -47,7 +48,7 @@ impl<'s> Account<'s> {
         }
         self.private(xml)?;
         self.nodes(xml)?;
-        self.blocks(xml)?;
+        self.privacy_lists(xml)?;
         self.waiting(xml)?;
         self.archive(xml)?;
         personal::write(self, xml)?;
@@ -142,26 +143,11 @@ impl<'s> Account<'s> {
         xml.close("query")
     }
 
-    /// A block list is a privacy list that denies everything.
-    fn blocks(&self, xml: &mut Xml) -> io::Result<()> {
-        let mut blocked = self.state().blocks.of(self.username).peekable();
-        if blocked.peek().is_none() {
-            return Ok(());
+    /// The blocklist is part of the default list.
+    fn privacy_lists(&self, xml: &mut Xml) -> io::Result<()> {
+        match self.state().blocks.lists(self.username) {
+            Some(lists) => xml.raw(&privacy::xml::all_lists(lists).to_string()),
+            None => Ok(()),
         }
-        let name = [("name", "blocked")];
-        xml.open("query", &[("xmlns", "jabber:iq:privacy")])?;
-        xml.empty("default", &name)?;
-        xml.open("list", &name)?;
-        for (order, jid) in (1..).zip(blocked) {
-            let about = [
-                ("type", "jid"),
-                ("value", &*jid.to_string()),
-                ("action", "deny"),
-                ("order", &*u32::to_string(&order)),
-            ];
-            xml.empty("item", &about)?;
-        }
-        xml.close("list")?;
-        xml.close("query")
     }
 }

@@ -153,7 +153,11 @@ pub struct Seen {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Blocks {
     pub username: String,
+    /// The blocklist. It is used if `lists` is missing.
     pub jids: Vec<String>,
+    /// All privacy lists, as the `<query/>` of XEP-0227.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lists: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

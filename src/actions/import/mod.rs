@@ -12,6 +12,7 @@ mod messages;
 mod nodes;
 mod people;
 mod places;
+mod privacy;
 mod room_groups;
 mod tally;
 

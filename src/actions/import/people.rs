@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Jid, Localpart};
+use crate::base::jid::{BareJid, Localpart};
 use crate::base::secrets::{ScramHash, Verifier};
 use crate::state::Command;
-use crate::state::blocks::Command as Block;
 use crate::state::lockouts::Command as Lockout;
 use crate::state::private::Command as Private;
 use crate::state::pubsub::Split;
@@ -16,7 +15,7 @@ use crate::state::sessions::{Command as Sessions, Seen};
 use crate::state::users::{Command as Users, Transfer, User};
 use crate::state::vcards::Command as Vcard;
 
-use super::line::{self, Account, Blocks, Document, Roster};
+use super::line::{self, Account, Document, Roster};
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 use crate::actions::pubsub::{BOOKMARK_LIST, is_on, vcard4};
@@ -147,28 +146,6 @@ impl Run<'_> {
             Ok((name, fate, set))
         };
         self.plan(documents, |one| one.username.clone(), plan).await
-    }
-
-    /// Addresses are only added, so nobody is let in who was kept out.
-    pub(super) async fn blocks(
-        &mut self,
-        lists: impl Iterator<Item = Blocks>,
-    ) -> Result<Fates, ServiceError> {
-        let plan = |list: Blocks| {
-            let username = check::username(&list.username)?;
-            let jid = |text: &String| Jid::parse(text).map_err(|_| Invalid::Jid(text.clone()));
-            let jids: Vec<Jid> = list.jids.iter().map(jid).collect::<Result<_, _>>()?;
-            let old: BTreeSet<&Jid> = self.state.blocks.of(&username).collect();
-            let fate = match jids.iter().all(|jid| old.contains(jid)) {
-                true => Fate::Same,
-                false if old.is_empty() => Fate::New,
-                false => self.fate(Some(false)),
-            };
-            let name = username.to_string();
-            let block = Command::Blocks(Block::Block { username, jids });
-            Ok((name, fate, block))
-        };
-        self.plan(lists, |one| one.username.clone(), plan).await
     }
 
     /// Who was here since then is as he is.

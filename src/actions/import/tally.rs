@@ -219,7 +219,9 @@ impl Line {
             Self::Roster(roster) => roster.contacts.len() * 2 * MEMBER,
             Self::Group(group) => (group.admins.len() + group.members.len()) * MEMBER,
             Self::Room(room) => room.affiliations.len() * MEMBER,
-            Self::Blocks(blocks) => blocks.jids.len() * MEMBER,
+            Self::Blocks(blocks) => {
+                blocks.jids.len() * MEMBER + blocks.lists.as_ref().map_or(0, String::len)
+            }
             Self::Node(node) => {
                 let people = node.affiliations.len() + node.subscriptions.len();
                 let items = node.items.iter().map(|item| MEMBER + item.payload.len());

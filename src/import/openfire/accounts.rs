@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::{Openfire, prepared, settings};
 use crate::actions::import::check;
-use crate::actions::import::line::{Account, AccountExtras, Blocks, Line, Seen};
+use crate::actions::import::line::{Account, AccountExtras, Line, Seen};
 use crate::actions::users::{KEY_MAX, NAME_MAX};
 use crate::base::clock::Timestamp;
-use crate::base::jid::{Jid, Localpart};
+use crate::base::jid::Localpart;
 use crate::base::secrets::{Credential, ScramHash, Secret};
 use crate::import::passwords::{Opener, Person, credential};
+use crate::import::privacy::{PrivacyLists, StoredList};
 use crate::import::row::{Row, fitting};
 use crate::stream::Element;
 
@@ -159,7 +160,7 @@ impl Openfire {
         self.settle_extras(properties, locks.into_keys().collect());
         self.report.count("accounts", self.people.len() as u64);
         self.settle_seen();
-        self.settle_blocks();
+        self.settle_privacy_lists();
     }
 
     /// Locks and properties of accounts that the dump does not contain, such as LDAP users.
@@ -256,55 +257,29 @@ impl Openfire {
         locked
     }
 
-    /// Block lists (XEP-0191) are privacy lists that deny all of an address.
-    fn settle_blocks(&mut self) {
-        let mut blocked = BTreeMap::<Localpart, Vec<String>>::new();
-        for row in self.take("ofprivacylist") {
-            let Some(name) = self.owner(row.name("username"), "a privacy list") else {
+    /// Openfire keeps the blocklist (XEP-0191) in the default list, as Hearth does.
+    fn settle_privacy_lists(&mut self) {
+        let mut lists = PrivacyLists::default();
+        let mut rows = Vec::from_iter(self.take("ofprivacylist"));
+        rows.sort_by_key(|row| !row.is_set("isdefault"));
+        for row in rows {
+            let Some(owner) = self.owner(row.name("username"), "a privacy list") else {
                 continue;
             };
-            let list = Element::stored(row.name("list").trim());
-            if list.is_err() || !row.is_set("isdefault") {
-                let why = "a privacy list that is damaged, or not in use, and stays behind";
-                self.report
-                    .lose(format!("{name} ({})", row.name("name")), why);
+            let name = row.name("name");
+            let Ok(element) = Element::stored(row.name("list").trim()) else {
+                let why = "a privacy list is not imported: it is not well-formed XML";
+                self.report.lose(format!("{owner} ({name})"), why);
                 continue;
-            }
-            let items = list
-                .iter()
-                .flat_map(Element::children)
-                .filter(|one| one.name() == "item");
-            for item in items {
-                let (kind, value) = (
-                    item.attr("type").unwrap_or_default(),
-                    item.attr("value").unwrap_or_default(),
-                );
-                let is_whole = item.children().next().is_none();
-                let denies = item.attr("action") == Some("deny");
-                match kind {
-                    "jid" if denies && is_whole && Jid::parse(value).is_ok() => {
-                        blocked
-                            .entry(name.clone())
-                            .or_default()
-                            .push(value.to_owned());
-                    }
-                    // The last rule of most lists, which lets all others through.
-                    "" if !denies => {}
-                    kind => {
-                        let whom = if kind.is_empty() { "everybody" } else { value };
-                        let rule = format!("{name} ({})", format!("{kind} {whom}").trim());
-                        self.report.lose(
-                            rule,
-                            "a rule of a privacy list, which stays behind: here whole addresses can be blocked",
-                        );
-                    }
-                }
-            }
+            };
+            let stored = StoredList {
+                name,
+                element: &element,
+                is_default: row.is_set("isdefault"),
+            };
+            lists.add(&owner, &stored, &mut self.report);
         }
-        self.report.count("block lists", blocked.len() as u64);
-        for (username, jids) in blocked {
-            let username = username.to_string();
-            self.then.push(Line::Blocks(Blocks { username, jids }));
-        }
+        lists.count(&mut self.report);
+        self.then.extend(lists.into_lines());
     }
 }

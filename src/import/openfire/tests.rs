@@ -241,7 +241,7 @@ fn whatever_stays_behind_is_named() {
         ("ofsipuser", "username, sipusername\nann\t100"),
         (
             "ofprivacylist",
-            "username, name, isdefault, list\nann\thidden\t0\t<list/>\nann\tcut\t1\t<list",
+            "username, name, isdefault, list\nann\thidden\t0\t<list><item order='1'/></list>\nann\tcut\t1\t<list",
         ),
         ("ofuserprop", "username, name, propvalue\ngone\ta\tb"),
         (
@@ -260,7 +260,8 @@ fn whatever_stays_behind_is_named() {
             "history.type of conference: a setting",
             "floor of sales: a property of a group",
             "ofsipuser (1 rows): a table",
-            "ann (cut), ann (hidden): a privacy list",
+            "ann (cut): a privacy list is not imported",
+            "ann (hidden): an item of a privacy list is skipped",
             "gone: properties of an account",
             "gone: has a vCard, but no account",
             "1 messages: have no time",

@@ -9,7 +9,7 @@ use super::second::{Second, To};
 use super::{Take, archived, offline, read, time};
 use crate::actions::export::{JSON, PERSON};
 use crate::actions::import::check;
-use crate::actions::import::line::{Account, Blocks, Contact, Line, Roster, Seen};
+use crate::actions::import::line::{Account, Contact, Line, Roster, Seen};
 use crate::actions::pubsub::vcard4;
 use crate::actions::rosters::NICKNAME_MAX;
 use crate::base::clock::Timestamp;
@@ -18,6 +18,7 @@ use crate::base::secrets::{Credential, ScramHash, Secret};
 use crate::import::belongings::{self, Belongings, Documents};
 use crate::import::merge::{self, Tally};
 use crate::import::passwords::{self, Person, credential};
+use crate::import::privacy::PrivacyLists;
 use crate::import::problem::{Problem, Result};
 use crate::import::report::{Passwords, Report};
 use crate::import::row::fitting;
@@ -26,7 +27,6 @@ use crate::state::rosters::Subscription;
 use crate::stream::{Element, ns};
 
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
-const PRIVACY: &str = "jabber:iq:privacy";
 /// How many accounts get their keys together.
 const TOGETHER: usize = 512;
 
@@ -39,7 +39,7 @@ pub struct Accounts {
     people: BTreeMap<Localpart, Person>,
     /// What is small, by its owner.
     rosters: BTreeMap<Localpart, Roster>,
-    blocks: BTreeMap<Localpart, Vec<String>>,
+    privacy_lists: PrivacyLists,
     seen: Vec<Line>,
     nodes: Nodes,
     /// Who has a vCard, and whether it is only one of the newer kind.
@@ -111,7 +111,7 @@ impl Accounts {
         }
         self.report.count("accounts", self.people.len() as u64);
         self.report.count("vCards", self.vcards.len() as u64);
-        self.report.count("block lists", self.blocks.len() as u64);
+        self.privacy_lists.count(&mut self.report);
         self.report
             .count("nodes of publish-subscribe", self.nodes.count());
         if !has_users {
@@ -160,10 +160,7 @@ impl Accounts {
                 take(Line::User(account))?;
             }
         }
-        for (name, jids) in self.blocks {
-            let username = name.to_string();
-            take(Line::Blocks(Blocks { username, jids }))?;
-        }
+        self.privacy_lists.into_lines().try_for_each(&mut take)?;
         self.seen.into_iter().try_for_each(&mut take)?;
         let (places, nodes) = self.nodes.into_places();
         let mut belongings = Belongings::new(nodes);
@@ -313,27 +310,9 @@ impl Accounts {
     }
 
     fn privacy(&mut self, owner: &str, element: &Element) {
-        let default = element.children().find(|child| child.name() == "default");
-        let default = default.and_then(|default| default.attr("name"));
-        let lists = element.children().filter(|child| child.name() == "list");
-        let active = lists.filter(|list| default.is_some() && list.attr("name") == default);
-        for item in active.flat_map(Element::children) {
-            let is_whole = item.attr("action") == Some("deny") && item.children().next().is_none();
-            let value = item.attr("value").unwrap_or_default();
-            let is_address = item.attr("type") == Some("jid") && Jid::parse(value).is_ok();
-            match (is_address && is_whole, Localpart::parse(owner)) {
-                (true, Ok(name)) => {
-                    let jids = self.blocks.entry(name).or_default();
-                    if !jids.iter().any(|jid| jid == value) {
-                        jids.push(value.to_owned());
-                    }
-                }
-                _ if item.attr("action") == Some("deny") => {
-                    let why = "a rule of a privacy list, which stays behind: here whole addresses can be blocked";
-                    self.report.lose(format!("{owner} ({value})"), why);
-                }
-                _ => {}
-            }
+        if let Ok(owner) = Localpart::parse(owner) {
+            self.privacy_lists
+                .add_query(&owner, element, &mut self.report);
         }
     }
 }
@@ -440,7 +419,7 @@ impl Take for Accounts {
                 ("scram-credentials", SCRAM) => self.keys(owner, &part),
                 ("person", PERSON) => self.about(owner, &part),
                 ("query", ns::ROSTER) | ("presence", _) => self.roster(owner, &part),
-                ("query", PRIVACY) => self.privacy(owner, &part),
+                ("query", ns::PRIVACY) => self.privacy(owner, &part),
                 ("vCard", ns::VCARD) => {
                     let name = Localpart::parse(owner).ok();
                     self.vcards.extend(name.map(|name| (name, false)));

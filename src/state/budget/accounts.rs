@@ -1,4 +1,4 @@
-//! What changes of users, groups, rosters and block lists cost.
+//! What changes of users, groups, rosters and privacy lists cost.
 
 use super::Cost;
 use super::estimate::{ENVELOPE, text_len};
@@ -65,10 +65,19 @@ pub(super) fn rosters(command: &rosters::Command, size: usize, state: &State) ->
     }
 }
 
-pub(super) fn blocks(command: &blocks::Command) -> Cost {
+pub(super) fn blocks(command: &blocks::Command, state: &State) -> Cost {
     use blocks::Command::*;
-    match command {
-        Block { jids, .. } | Unblock { jids, .. } => Cost::work(5 * jids.len()),
-        UnblockAll(_) => Cost::default(),
-    }
+    // Every change compares the account's lists before and after.
+    let stored = state.blocks.lists(command.owner());
+    let stored = Cost::work(stored.map_or(0, |lists| lists.item_count()));
+    let items = match command {
+        Block { jids, .. } | Unblock { jids, .. } => jids.len(),
+        Change(request) => match &request.change {
+            blocks::Change::Put(_, list) => list.items().len(),
+            blocks::Change::SetDefault(_) | blocks::Change::Activate(_) => 0,
+        },
+        Import((_, lists)) => lists.item_count(),
+        UnblockAll(_) => 0,
+    };
+    stored + Cost::work(5 * items)
 }

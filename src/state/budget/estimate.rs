@@ -39,7 +39,7 @@ fn amplification(command: &Command, size: usize, state: &State) -> Cost {
         Command::Users(command) => accounts::users(command, size, state),
         Command::Groups(command) => accounts::groups(command, size, state),
         Command::Rosters(command) => accounts::rosters(command, size, state),
-        Command::Blocks(command) => accounts::blocks(command),
+        Command::Blocks(command) => accounts::blocks(command, state),
         Command::Rooms(command) => rooms::cost(command, size, state),
         Command::Messages(command) => messages::cost(command, size, state),
         Command::PubSub(command) => pubsub::cost(command, size, state),

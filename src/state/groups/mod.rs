@@ -281,6 +281,7 @@ impl Collection for Groups {
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let jid = |name| BareJid::new(Some(&name), &cx.domain);
         match effect {
+            Effect::FilterNeedsGroups(filtering) => filtering.add_groups(self),
             Effect::UserDeleted(name) => self.forget(&jid(name)),
             Effect::UserRenamed { from, to } => self.rename(&jid(from), &jid(to)),
             Effect::UsersCreated(users) => self.rosters_after_creation(users, &cx.domain),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Message, Messages, Sent, WAITING_MAX};
 use crate::base::jid::Localpart;
-use crate::state::sessions::{Departure, Session, copied, recipients};
+use crate::state::sessions::{Departure, Session, copied, permitted, recipients};
 use crate::state::{Context, Effect, Event, Facts, Output, Refusal};
 
 impl Messages {
@@ -19,16 +19,16 @@ impl Messages {
         let nobody = || Refusal::UserNotFound(message.to.to_string());
         let user = message.to.bare.local_user(&cx.domain).ok_or_else(nobody)?;
         facts.user(&user).ok_or_else(nobody)?;
-        if facts.is_blocked(&message.to.bare, &message.from) {
-            return Err(Refusal::Blocked);
-        }
         let sessions = facts.sessions_of(&user);
         let recipients = recipients(sessions, &message.to, message.handling.is_chat);
         let recipients = recipients.ok_or_else(nobody)?;
+        let copied = copied(sessions, &message.from, &recipients);
+        let filter = facts.privacy_filter(&message.to.bare, &message.from);
+        let (recipients, copied) =
+            permitted(&filter, recipients, copied).ok_or(Refusal::Blocked)?;
         if recipients.is_empty() && self.waiting(&user) >= WAITING_MAX {
             return Err(Refusal::TooMany("messages that wait for the user".into()));
         }
-        let copied = copied(sessions, &message.from, &recipients);
         Ok(self.store(cx, &user, message.clone(), (recipients, copied)))
     }
 

@@ -342,10 +342,9 @@ impl Collection for Messages {
             .filter_map(|new| groupchat::address(&new.to));
         let users = to_users.iter().filter_map(|new| new.to.bare.localpart());
         let about = |user: Localpart| [Question::User(user.clone()), Question::SessionsOf(user)];
-        let blocks = to_users.iter().map(|new| Question::IsBlocked {
-            by: new.to.bare.clone(),
-            who: from.clone(),
-        });
+        let blocks = to_users
+            .iter()
+            .map(|new| Question::privacy(&new.to.bare, &from.bare));
         let questions = users.flat_map(about).chain(blocks);
         let questions = questions.chain(rooms.map(Question::Room));
         questions.chain([Question::Session(from.clone())]).collect()

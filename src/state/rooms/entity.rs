@@ -34,17 +34,14 @@ impl UserOrGroup {
         }
     }
 
-    /// Whether the user, if it is one, blocks somebody.
+    /// The privacy lists of the user, if it is one, as they apply to `who`.
     pub(super) fn blocks(&self, who: &Jid) -> Option<Question> {
         let by = match self {
             Self::Jid(jid) => &jid.bare,
             Self::Either(_, Some(user)) => user,
             Self::Either(_, None) | Self::Group(_) => return None,
         };
-        Some(Question::IsBlocked {
-            by: by.clone(),
-            who: who.clone(),
-        })
+        Some(Question::privacy(by, &who.bare))
     }
 
     pub(super) fn resolve(&self, facts: &Facts) -> Result<Entity, Refusal> {

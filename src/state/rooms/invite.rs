@@ -36,7 +36,7 @@ impl Rooms {
     ) -> Result<Output, Refusal> {
         let is_blocked = |jid: &Jid| {
             let by = by.as_ref();
-            by.is_some_and(|(by, _)| facts.is_blocked(&jid.bare, by))
+            by.is_some_and(|(by, _)| facts.rejects_invitations(&jid.bare, by))
         };
         let mut to = BTreeSet::new();
         for name in names {

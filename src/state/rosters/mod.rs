@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::changes::{AffectedRosters, Kind, NAMED_ROSTERS_MAX, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::quotas::Tally;
-use super::{Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
+use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
 use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart};
 
@@ -160,7 +160,7 @@ impl Known {
             is_seen: ties.is_some_and(|ties| ties.is_seen),
             clashing: clashing.map(str::to_owned).collect(),
             contact_name: name.or(local.as_deref()).unwrap_or(contact).into(),
-            is_blocked: has_account && facts.is_blocked(contact, &owner.clone().into()),
+            is_blocked: has_account && facts.rejects_requests(contact, &owner.clone().into()),
             user: local.filter(|_| has_account),
         }
     }
@@ -275,10 +275,19 @@ impl Collection for Rosters {
         });
         questions.extend(owner.localpart().map(Question::User));
         if let Some(name) = contact.local_user(&owner.to_domain()) {
-            let (by, who) = (contact.clone(), owner.clone().into());
-            questions.extend([Question::User(name), Question::IsBlocked { by, who }]);
+            questions.extend([Question::User(name), Question::privacy(contact, owner)]);
         }
         questions
+    }
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::Contact { owner, contact } => Answer::Contact(
+                self.contact(owner.node().unwrap_or_default(), contact)
+                    .cloned(),
+            ),
+            _ => Answer::Unknown,
+        }
     }
 
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
@@ -303,6 +312,7 @@ impl Collection for Rosters {
             Effect::UserDeleted(name) | Effect::CleanupContinued(name) => {
                 self.forget(cx, &name, &jid(&name))
             }
+            Effect::FilterNeedsContact(filtering) => filtering.add_contact(self),
             Effect::UserRenamed { from, to } => self.rename((&from, &jid(&from)), (&to, &jid(&to))),
             Effect::PublicGroupsSeen(users) => {
                 let owners = users.iter().flat_map(|user| {

@@ -21,6 +21,16 @@ pub enum Subscription {
 }
 
 impl Subscription {
+    /// The value of the `subscription` attribute.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::None => "none",
+            Self::To => "to",
+            Self::From => "from",
+            Self::Both => "both",
+        }
+    }
+
     /// Whether the user sees the contact.
     pub fn sees(self) -> bool {
         matches!(self, Self::To | Self::Both)

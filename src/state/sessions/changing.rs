@@ -33,6 +33,16 @@ impl Sessions {
         Output::default()
     }
 
+    /// A privacy list is gone, so it is no longer active for any session.
+    pub(super) fn deactivate_list(&mut self, owner: &str, name: &str) -> Output {
+        let is_active = |one: &&Arc<Session>| one.privacy_list.as_deref() == Some(name);
+        let sessions: Vec<_> = self.of(owner).filter(is_active).cloned().collect();
+        for session in sessions {
+            self.update(&session.jid, |session| session.privacy_list = None);
+        }
+        Output::default()
+    }
+
     pub(super) fn presence(
         &mut self,
         jid: &Jid,

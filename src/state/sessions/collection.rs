@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Activity, Announcement, Command, EndReason, Named, Seen, Session, Sessions};
 use crate::base::formats::Since;
 use crate::base::jid::{BareJid, Localpart, Resource};
+use crate::state::blocks::Filter;
 use crate::state::changes::{Kind, Touch, differing, touches};
 use crate::state::encoding::{self, DecodeError};
 use crate::state::{
@@ -204,7 +205,12 @@ impl Sessions {
                 self.follow_rename(&from, &to);
                 self.end_all_under(cx, &from, Some(&to))
             }
-            Effect::MessageArrived(message) => self.route(message),
+            Effect::MessageArrived(message) => self.route(message, &Filter::default()),
+            Effect::FilterReady(filtering) => self.route(filtering.message, &filtering.filter),
+            Effect::PrivacyListActivated { jid, name } => {
+                self.update(&jid, |session| session.privacy_list = name)
+            }
+            Effect::PrivacyListRemoved { owner, name } => self.deactivate_list(&owner, &name),
             Effect::PrivateMessageSent {
                 message,
                 clients,

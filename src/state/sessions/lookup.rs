@@ -21,6 +21,12 @@ impl Sessions {
         self.stored(jid).filter(|session| self.is_visible(session))
     }
 
+    /// The current form of a session from an event or another state. `None` if it has ended.
+    pub fn latest(&self, session: &Session) -> Option<&Arc<Session>> {
+        self.get(&session.jid)
+            .filter(|one| one.serial == session.serial)
+    }
+
     /// The sessions of a user, by resource.
     pub fn of(&self, username: &str) -> impl Iterator<Item = &Arc<Session>> {
         let sessions = self.by_user.get(username).into_iter();

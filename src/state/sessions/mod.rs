@@ -35,7 +35,7 @@ pub use deliveries::Deliveries;
 pub use ending::Departure;
 pub use moving::Move;
 pub use open::NewSession;
-pub use recipients::{copied, recipients};
+pub use recipients::{copied, permitted, recipients};
 pub use seen::Seen;
 pub use session::{EndReason, Presence, Session, Show};
 

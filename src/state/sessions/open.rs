@@ -147,6 +147,7 @@ impl Sessions {
             carbons: new.carbons,
             last_message: 0,
             deliveries: Deliveries::default(),
+            privacy_list: None,
         });
         self.put(Arc::clone(&session));
         if !new.anonymous {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{Session, Sessions};
 use crate::base::jid::Jid;
+use crate::state::blocks::{Filter, StanzaKind};
 use crate::state::messages::Message;
 use crate::state::{Effect, Mark, Output};
 
@@ -38,6 +39,24 @@ pub fn copied(
     sessions.iter().filter(wants).cloned().collect()
 }
 
+/// The recipients of a message, and the sessions that get a copy.
+type Targets = (Vec<Arc<Session>>, Vec<Arc<Session>>);
+
+/// Leaves out the sessions whose privacy lists deny a message. `None` if all recipients deny it, or if
+/// it would wait and the default list denies it.
+pub fn permitted(
+    filter: &Filter,
+    mut recipients: Vec<Arc<Session>>,
+    mut copied: Vec<Arc<Session>>,
+) -> Option<Targets> {
+    if !filter.any_allows(&recipients, StanzaKind::Message) {
+        return None;
+    }
+    filter.retain(&mut recipients, StanzaKind::Message);
+    filter.retain(&mut copied, StanzaKind::Message);
+    Some((recipients, copied))
+}
+
 impl Sessions {
     /// Brings a message to these clients of its recipient.
     pub(super) fn route_to(
@@ -60,7 +79,7 @@ impl Sessions {
     }
 
     /// The sessions that get a message which is for an account of this server.
-    pub(super) fn route(&self, message: Arc<Message>) -> Output {
+    pub(super) fn route(&self, message: Arc<Message>, filter: &Filter) -> Output {
         let Some(user) = message.to.bare.localpart() else {
             return Output::default();
         };
@@ -68,9 +87,13 @@ impl Sessions {
         let handling = message.handling;
         let recipients = recipients(&sessions, &message.to, handling.is_chat);
         let recipients = recipients.unwrap_or_default();
+        let copied = copied(&sessions, &message.from, &recipients);
+        let Some((recipients, copied)) = permitted(filter, recipients, copied) else {
+            return Output::default();
+        };
         Output::with_effect(Effect::MessageRouted {
             user,
-            copied: copied(&sessions, &message.from, &recipients),
+            copied,
             recipients,
             message,
             author: None,

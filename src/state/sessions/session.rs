@@ -8,6 +8,7 @@ use uuid::Uuid;
 
 use super::Deliveries;
 use crate::base::clock::Timestamp;
+use crate::base::formats::Since;
 use crate::base::jid::Jid;
 
 /// The longest status text, in characters. A longer one is cut.
@@ -90,6 +91,9 @@ pub struct Session {
     /// [`NewMessage::number`](crate::state::messages::NewMessage::number).
     pub last_message: u64,
     pub deliveries: Deliveries,
+    /// The name of the active privacy list (XEP-0016).
+    #[serde(with = "Since::<3>")]
+    pub privacy_list: Option<Arc<str>>,
 }
 
 impl Session {

@@ -99,6 +99,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
                 active: Timestamp(0),
                 presence: sessions::Presence::default(),
                 carbons: false,
+                privacy_list: None,
                 last_message: 0,
                 deliveries: sessions::Deliveries::default(),
             })
@@ -178,6 +179,14 @@ pub fn effect() -> impl Strategy<Value = Effect> {
         }),
         message().prop_map(Effect::MessageOffered),
         message().prop_map(Effect::MessageSent),
+        sessions::arbitrary::jid().prop_map(|jid| Effect::PrivacyListActivated {
+            jid,
+            name: Some("work".into())
+        }),
+        names().prop_map(|owner| Effect::PrivacyListRemoved {
+            owner,
+            name: "work".into()
+        }),
         message().prop_map(Effect::MessageArrived),
         (message(), sessions::arbitrary::jid()).prop_map(|(message, client)| {
             let clients = vec![client];

@@ -5,6 +5,7 @@ use crate::actions::visibility::may_know;
 use crate::base::clock::Timestamp;
 use crate::base::jid::BareJid;
 use crate::state::State;
+use crate::state::blocks::StanzaKind;
 use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
@@ -29,8 +30,14 @@ impl Request<'_> {
         let name = other.local_user(self.session.service().domain());
         let name = name.filter(|_| may_know(state, own, other));
         let name = name.ok_or(StanzaCondition::Forbidden)?;
-        if state.sessions.of(&name).next().is_some() {
+        // A session that hides its presence from the client counts as offline.
+        let filter = state.privacy_filter(other, &self.session.jid);
+        let mut sessions = state.sessions.of(&name);
+        if sessions.any(|one| filter.allows(Some(one), StanzaKind::PresenceOut)) {
             return Ok(None);
+        }
+        if !filter.allows(None, StanzaKind::PresenceOut) {
+            return Err(StanzaCondition::Forbidden.into());
         }
         let seen = state.sessions.last_seen(&name);
         seen.map(Some)

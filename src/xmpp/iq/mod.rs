@@ -8,6 +8,7 @@ mod blocking;
 mod commands;
 pub mod disco;
 mod last_activity;
+mod privacy;
 mod private;
 pub mod register;
 mod relays;
@@ -32,6 +33,7 @@ use crate::actions::search::people_service;
 use crate::actions::visibility::may_know;
 use crate::base::jid::{BareJid, Jid};
 use crate::state::Refusal;
+use crate::state::blocks::StanzaKind;
 use crate::state::pubsub::Host;
 use crate::state::quotas::{Quota, QuotaExceeded};
 
@@ -139,8 +141,8 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     if is_request && let Err(error) = check_recipient(session, to) {
         return error.answer(stanza);
     }
-    let is_blocked = is_request && state.blocks.is_blocked(&to.bare, &session.jid);
-    if !is_blocked && session.server.deliver_to(&state, to, &forwarded) {
+    let is_allowed = state.privacy_allows(to, &session.jid, StanzaKind::Iq);
+    if is_allowed && session.server.deliver_to(&state, to, &forwarded) {
         return None;
     }
     StanzaError::new(StanzaCondition::ServiceUnavailable).answer(stanza)
@@ -178,7 +180,14 @@ fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To,
     match (to.node(), &to.resource) {
         (None, None) => Ok(To::Server),
         (Some(_), None) if to.bare == session.jid.bare => Ok(To::Account),
-        (Some(_), None) => Ok(To::Other(to.bare)),
+        (Some(_), None) => {
+            // The server answers on behalf of the account, so its default list applies.
+            let state = session.service().local();
+            match state.privacy_allows(&to, &session.jid, StanzaKind::Iq) {
+                true => Ok(To::Other(to.bare)),
+                false => Err(StanzaCondition::ServiceUnavailable.into()),
+            }
+        }
         (_, Some(_)) => Err(StanzaCondition::ServiceUnavailable.into()),
     }
 }
@@ -230,6 +239,7 @@ impl Request<'_> {
             ("prefs", ns::ARCHIVE) => self.archive_preferences(),
             ("query", ns::ROSTER) => self.roster().await,
             ("sharedgroup", ns::SHARED_GROUPS) => self.shared_groups(),
+            ("query", ns::PRIVACY) => self.privacy().await,
             ("blocklist", ns::BLOCKING) => self.blocklist(),
             ("block", ns::BLOCKING) => self.block().await,
             ("unblock", ns::BLOCKING) => self.unblock().await,
@@ -338,7 +348,8 @@ fn refused(refusal: &Refusal) -> StanzaError {
             StanzaCondition::ItemNotFound
         }
         Refusal::QuotaExceeded(exceeded) => return over_quota(exceeded),
-        Refusal::UserExists(_) => StanzaCondition::Conflict,
+        Refusal::PrivacyListNotFound(_) => StanzaCondition::ItemNotFound,
+        Refusal::UserExists(_) | Refusal::PrivacyListInUse(_) => StanzaCondition::Conflict,
         Refusal::TooMany(_) | Refusal::RosterFull(_) => StanzaCondition::ResourceConstraint,
         // Of rooms: XEP-0045 §7.2, §8 and §9.
         Refusal::RoomNotFound(_) | Refusal::ServiceNotFound(_) => StanzaCondition::ItemNotFound,

@@ -9,9 +9,10 @@ use std::sync::atomic::Ordering;
 use super::stanza::{unavailable, write};
 use super::subscriptions;
 use crate::actions::Service;
-use crate::actions::visibility::{is_blocked, may_see, watched, watchers};
+use crate::actions::visibility::{is_blocked, lists_allow_presence, may_see, watched, watchers};
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::state::State;
+use crate::state::blocks::StanzaKind;
 use crate::state::groups::Viewer;
 use crate::state::rosters::{Subscription, SubscriptionStanza};
 use crate::state::sessions::Session;
@@ -37,7 +38,7 @@ impl Server {
         let outgoing = Outgoing::from(presence);
         for (session, client) in self.audience(state, &about.jid.bare) {
             let is_same = session.serial == about.serial;
-            if (is_same || session.presence.available) && may_see(state, &session.jid, &about.jid) {
+            if (is_same || session.presence.available) && may_see(state, session, about) {
                 client.outbox.push(outgoing.clone());
             }
         }
@@ -53,7 +54,7 @@ impl Server {
 
     /// All clients here that might see a user. If that could be more than there are, it is all
     /// clients.
-    fn audience<'s>(
+    pub(super) fn audience<'s>(
         &'s self,
         state: &'s State,
         user: &'s BareJid,
@@ -90,7 +91,7 @@ impl Server {
         let is_seen = entry.is_some_and(|entry| entry.subscription.is_seen());
         let owner = self.service.jid(owner);
         let is_same = is_seen == had.is_seen() || state.groups.sees(Viewer::user(contact), &owner);
-        if !is_same && !is_blocked(state, contact, &owner) {
+        if !is_same {
             self.show(state, contact, &owner);
         }
     }
@@ -101,7 +102,7 @@ impl Server {
         let clients = self.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
             let mut seen = appearance(state, &self.service, &session.jid, user);
-            if seen.is_empty() {
+            if seen.is_empty() && !is_blocked(state, watcher, user) {
                 // The last session may just have ended, and nobody else tells this client.
                 seen.push(unavailable(&user.clone().into()));
             }
@@ -122,26 +123,29 @@ impl Server {
         children: Option<&str>,
     ) {
         let to = self.service.jid(to);
-        if state.blocks.is_blocked(&to, &from.clone().into()) {
-            return;
-        }
+        let filter = state.privacy_filter(&to, &from.clone().into());
         let outgoing = subscriptions::write(from, &to, stanza, children);
         for (session, client) in self.clients_of(state, &to) {
             let is_meant = match stanza {
                 SubscriptionStanza::Subscribe => session.presence.available,
                 _ => client.has_roster.load(Ordering::SeqCst),
             };
-            if is_meant {
+            if is_meant && filter.allows(Some(session), StanzaKind::Other) {
                 client.outbox.push(outgoing.clone());
             }
         }
     }
 }
 
-/// How a client sees the sessions of a user from now on. Those that it may not see are away.
+/// How a client sees the sessions of a user from now on. Those that it is not subscribed to are
+/// unavailable. Those that a privacy list hides are left out.
 pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJid) -> Vec<Element> {
+    let Some(watcher) = state.sessions.get(watcher) else {
+        return Vec::new();
+    };
     let available = sessions_of(state, service, user).filter(|session| session.presence.available);
-    let seen = available.map(|session| match may_see(state, watcher, &session.jid) {
+    let allowed = available.filter(|session| lists_allow_presence(state, watcher, session));
+    let seen = allowed.map(|session| match may_see(state, watcher, session) {
         true => write(state, session),
         false => unavailable(&session.jid),
     });
@@ -153,7 +157,12 @@ pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJi
 pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Outgoing> + use<> {
     let state = service.local();
     let name = client.node().unwrap_or_default();
-    let requests = state.rosters.requests(name);
+    let is_allowed =
+        |from: &BareJid| state.privacy_allows(client, &from.clone().into(), StanzaKind::Other);
+    let requests = state
+        .rosters
+        .requests(name)
+        .filter(|(from, _)| is_allowed(from));
     let asked = SubscriptionStanza::Subscribe;
     let requests = requests
         .map(|(from, children)| subscriptions::write(from, &client.bare, asked, Some(children)));
@@ -166,7 +175,9 @@ pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Ou
         let sessions = sessions_of(&state, &service, &contact);
         let available = sessions.filter(|session| session.presence.available);
         let others = available.filter(|session| session.jid != client);
-        let seen = others.filter(|session| may_see(&state, &client, &session.jid));
+        let watcher = state.sessions.get(&client);
+        let seen = others
+            .filter(|session| watcher.is_some_and(|watcher| may_see(&state, watcher, session)));
         seen.map(|session| write(&state, session))
             .collect::<Vec<_>>()
     });

@@ -9,7 +9,6 @@ use std::sync::atomic::Ordering;
 use super::contacts::appearance;
 use crate::actions::Service;
 use crate::actions::rosters::{contact, known};
-use crate::actions::visibility::is_blocked;
 use crate::base::jid::{BareJid, Jid};
 use crate::state::State;
 use crate::state::groups::{Difference, Reach, Regrouping, Viewer};
@@ -88,7 +87,7 @@ impl Told {
         }
         let session = state.sessions.get(&self.jid);
         let is_available = session.is_some_and(|session| session.presence.available);
-        if difference.is_sight && is_available && !is_blocked(&state, own, other) {
+        if difference.is_sight && is_available {
             news.extend(appearance(&state, &self.service, &self.jid, other));
         }
         news

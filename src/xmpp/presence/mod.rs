@@ -5,14 +5,16 @@
 mod avatar;
 mod contacts;
 mod groups;
+mod privacy;
 mod stanza;
 mod subscriptions;
 
 use std::sync::Arc;
 
 use crate::actions::greetings::{self, Greeting};
-use crate::actions::visibility::{is_blocked, is_granted, may_see};
+use crate::actions::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
 use crate::base::jid::Jid;
+use crate::state::blocks::StanzaKind;
 use crate::state::rosters::SubscriptionStanza;
 use crate::state::sessions;
 use crate::xmpp::outbox::Outgoing;
@@ -23,6 +25,7 @@ use crate::xmpp::{blocking, pubsub, rooms};
 
 use avatar::add_avatar;
 
+pub use privacy::Transition;
 pub use stanza::{unavailable, write};
 
 /// Takes in a presence stanza; what the client is answered, if anything.
@@ -97,26 +100,34 @@ fn show(
         }
         return Err(StanzaCondition::RemoteServerNotFound.into());
     }
-    blocking::check_recipient(session, to)?;
     let state = service.local();
     let own = &session.jid;
+    // COMPAT(openfire): an item for <presence-out/> drops the stanza without an error. Spark sends
+    // directed presence to everybody whom it hides from, and would show them as offline after an error.
+    if !state.privacy_allows(own, to, StanzaKind::PresenceOut) {
+        return blocking::check_recipient(session, to);
+    }
+    let Some(sender) = state.sessions.get(own) else {
+        return Ok(());
+    };
     let is_meant = |one: &&Arc<sessions::Session>| match &to.resource {
         Some(_) => one.jid == *to,
         None => one.presence.available,
     };
     let recipients = state.sessions.of(to.node().unwrap_or_default());
-    let recipients = recipients.filter(is_meant).cloned().collect::<Vec<_>>();
-    if !state.blocks.is_blocked(&to.bare, own) {
-        let stanza = session.with_avatar(stanza, &to.bare);
-        let stanza = stanza.with_attr("from", own.to_string());
-        let shown = Shown {
-            sender: own.clone(),
-            is_available,
-        };
-        let server = &session.server;
-        let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
-        server.deliver_shown(&recipients, &outgoing, Some(&shown));
-    }
+    let recipients = recipients.filter(is_meant);
+    let recipients = recipients.filter(|one| lists_allow_presence(&state, one, sender));
+    let recipients: Vec<_> = recipients.cloned().collect();
+    let stanza = session.with_avatar(stanza, &to.bare);
+    let stanza = stanza.with_attr("from", own.to_string());
+    let shown = Shown {
+        sender: own.clone(),
+        is_available,
+    };
+    let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
+    session
+        .server
+        .deliver_shown(&recipients, &outgoing, Some(&shown));
     Ok(())
 }
 
@@ -135,10 +146,13 @@ fn probe(session: &Session, to: &Jid) -> Result<(), StanzaError> {
         session.client.outbox.push(answer);
         return Ok(());
     }
+    let watcher = state.sessions.get(own);
     let of_user = state.sessions.of(to.node().unwrap_or_default());
     let is_meant = |one: &&Arc<sessions::Session>| {
         let is_it = to.resource.is_none() || one.jid == *to;
-        is_it && one.presence.available && may_see(&state, own, &one.jid)
+        is_it
+            && one.presence.available
+            && watcher.is_some_and(|watcher| may_see(&state, watcher, one))
     };
     let mut seen: Vec<_> = of_user
         .filter(is_meant)

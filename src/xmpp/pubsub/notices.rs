@@ -11,6 +11,7 @@ use crate::actions::pubsub::access::admit;
 use crate::actions::pubsub::vcard4;
 use crate::actions::visibility::{is_granted, watchers};
 use crate::base::jid::{BareJid, Jid};
+use crate::state::blocks::StanzaKind;
 use crate::state::pubsub::config::BOOKMARKS;
 use crate::state::pubsub::{Address, Host, Item, News, Notice, SendLast, Subscription};
 use crate::state::sessions::Session;
@@ -159,10 +160,7 @@ impl Server {
             return audience;
         };
         let from = Jid::from(host.clone());
-        let is_admitted = |who: &BareJid| {
-            !state.blocks.is_blocked(who, &from)
-                && admit(state, domain, (address, node), who).is_ok()
-        };
+        let is_admitted = |who: &BareJid| admit(state, domain, (address, node), who).is_ok();
         if address.host != Host::Service {
             let owner = &host;
             let own = table.of(owner).iter();
@@ -185,6 +183,7 @@ impl Server {
                 clients.iter().for_each(|client| add(client, false));
             }
         }
+        audience.retain(|_, (client, _)| accepts_messages(state, client, &from));
         audience
     }
 
@@ -216,7 +215,11 @@ impl Server {
         if !is_own {
             let event = subscription(ns::PUBSUB_EVENT, &address.node, jid, how);
             let outgoing = Outgoing::from(message(&from, false, event));
-            for client in &clients {
+            let from = Jid::from(from);
+            for client in clients
+                .iter()
+                .filter(|one| accepts_messages(state, one, &from))
+            {
                 client.outbox.push(outgoing.clone());
             }
         }
@@ -304,6 +307,12 @@ impl Server {
             client.outbox.push_notifications(Box::new(all));
         }
     }
+}
+
+/// Whether the privacy list of a client allows notifications from a service or an account.
+fn accepts_messages(state: &State, client: &Client, from: &Jid) -> bool {
+    let session = client.session.get();
+    session.is_none_or(|(jid, _)| state.privacy_allows(jid, from, StanzaKind::Message))
 }
 
 /// Those who see an account, as far as they may have clients here.

@@ -12,6 +12,7 @@ use crate::actions::pubsub::vcard4;
 use crate::actions::visibility::is_granted;
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 use crate::state::State;
+use crate::state::blocks::StanzaKind;
 use crate::state::pubsub::config::BOOKMARKS;
 use crate::state::pubsub::{Address, Host, Item, Node, SendLast};
 use crate::xmpp::ns;
@@ -106,6 +107,9 @@ impl Session {
         let read = service.shown_items(&state, address, vec![Arc::clone(&told.item)]);
         let read = read.await.map_err(unread)?;
         let from = told.address.host.jid(service.domain());
+        let from = from.filter(|from| {
+            state.privacy_allows(&self.jid, &from.clone().into(), StanzaKind::Message)
+        });
         let written = read.first().zip(from);
         let written = written.map(|((_, payload), from)| told.write(&from, payload));
         Ok(written.map(|written| Outgoing::to_client(written.into())))

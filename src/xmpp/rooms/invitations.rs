@@ -2,6 +2,7 @@
 
 use super::address;
 use crate::base::jid::Jid;
+use crate::state::blocks::StanzaKind;
 use crate::state::rooms::{Address, UserOrGroup};
 use crate::xmpp::ns;
 use crate::xmpp::outbox::Outgoing;
@@ -65,9 +66,9 @@ fn decline_invitation(
         .with_child(Element::new("x", ns::MUC_USER).with_child(decline));
     let sessions = state.sessions.of(&inviter);
     let sessions = sessions.filter(|one| to.resource.is_none() || one.jid == *to);
-    if !state.blocks.is_blocked(&to.bare, &session.jid) {
-        let sessions: Vec<_> = sessions.cloned().collect();
-        session.server.deliver(&sessions, &Outgoing::from(message));
-    }
+    let sessions =
+        sessions.filter(|one| state.session_allows(one, &session.jid, StanzaKind::Message));
+    let sessions: Vec<_> = sessions.cloned().collect();
+    session.server.deliver(&sessions, &Outgoing::from(message));
     Ok(())
 }

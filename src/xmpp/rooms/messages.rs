@@ -6,6 +6,7 @@ use super::{address, approvals, invitations, retraction};
 use crate::actions::ServiceError;
 use crate::actions::retraction::RETRACTION_TEXT;
 use crate::base::jid::Jid;
+use crate::state::blocks::StanzaKind;
 use crate::state::messages::{Handling, NewMessage, RoomText};
 use crate::state::rooms::Occupant;
 use crate::xmpp::messages::{Fate, handling, has_hint, is_worth_storing};
@@ -98,7 +99,7 @@ fn private(session: &Session, to: &Jid) -> Exchange {
     let sender = room.private_sender(session.serial);
     let sender = sender.map_err(ServiceError::Refused)?;
     let from = Jid::new(address.jid(), Some(sender.nick.clone()));
-    let others = session.others(&state, room, &from, to)?;
+    let others = session.others(&state, room, &from, to, StanzaKind::Message)?;
     Ok((from, others))
 }
 

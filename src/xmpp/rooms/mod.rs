@@ -25,6 +25,7 @@ use super::blocking::check_recipient;
 use super::session::Session;
 use super::stream::{Element, StanzaCondition, StanzaError};
 use crate::base::jid::{BareJid, Jid, Resource};
+use crate::state::blocks::StanzaKind;
 use crate::state::rooms::{Address, Occupant, Room};
 use crate::state::{State, sessions};
 
@@ -84,21 +85,26 @@ impl Session {
     }
 
     /// The clients of the occupant to whom this one, who is inside as `own`, sends something. Neither
-    /// of the two may block the other's address in the room (XEP-0191).
+    /// of the two may block the other's address in the room (XEP-0191), and the privacy lists of all
+    /// those clients must allow this kind of stanza.
     fn others(
         &self,
         state: &State,
         room: &Room,
         own: &Jid,
         to: &Jid,
+        kind: StanzaKind,
     ) -> Result<Vec<Arc<Occupant>>, StanzaError> {
         let nick = to.resource.as_deref().unwrap_or_default();
         let others: Vec<_> = room.named(nick).cloned().collect();
-        let first = others.first().ok_or(StanzaCondition::ItemNotFound)?;
+        if others.is_empty() {
+            return Err(StanzaCondition::ItemNotFound.into());
+        }
         check_recipient(self, to)?;
-        match state.blocks.is_blocked(&first.session.bare, own) {
-            true => Err(StanzaCondition::ServiceUnavailable.into()),
-            false => Ok(others),
+        let allows = |one: &Arc<Occupant>| state.privacy_allows(&one.session, own, kind);
+        match others.iter().all(allows) {
+            true => Ok(others),
+            false => Err(StanzaCondition::ServiceUnavailable.into()),
         }
     }
 }

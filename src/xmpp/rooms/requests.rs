@@ -13,6 +13,7 @@ use crate::actions::search::offers_rooms;
 use crate::base::jid::{BareJid, Jid};
 use crate::state::State;
 use crate::state::affiliations::Affiliation;
+use crate::state::blocks::StanzaKind;
 use crate::state::rooms::{Occupant, Role, Room};
 use crate::xmpp::caps::{identity, info};
 use crate::xmpp::iq::{Answer, ArchiveRequest, give, vcard_of};
@@ -166,7 +167,7 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
     let id = stanza.attr("id").unwrap_or_default();
     let (occupant, id) = match is_request {
         true => {
-            let others = session.others(&state, room, &own, to)?;
+            let others = session.others(&state, room, &own, to, StanzaKind::Iq)?;
             let first = others.into_iter().next();
             let marked = mark(session, &state, &own, &session.jid) + id;
             let shares = room

@@ -1,0 +1,201 @@
+//! Applies the privacy lists of an account to its traffic with one peer.
+//!
+//! Readers of the state, commands and effects get the roster data in different ways, and all end up
+//! with a [`Filter`].
+
+use std::sync::Arc;
+
+use super::Lists;
+use super::list::{Peer, StanzaKind};
+use crate::base::jid::{BareJid, Jid};
+use crate::state::groups::{Groups, Ties};
+use crate::state::messages::Message;
+use crate::state::rosters::{Contact, Rosters, Subscription};
+use crate::state::sessions::Session;
+use crate::state::{Answer, Effect, Facts, Output, Question, State};
+
+/// The default filter allows everything.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Filter {
+    lists: Option<Arc<Lists>>,
+    /// Everything by which an item can match the peer.
+    peers: Vec<Peer>,
+}
+
+impl Filter {
+    /// A user's own resources are never filtered.
+    pub(super) fn new(owner: &BareJid, lists: Option<&Arc<Lists>>, peer: &Jid) -> Self {
+        let Some(lists) = lists.filter(|_| *owner != peer.bare) else {
+            return Self::default();
+        };
+        let domain = BareJid::new(None, &peer.bare.to_domain());
+        let jids = [peer.clone(), peer.bare.clone().into(), domain.into()];
+        let peers = jids.into_iter().map(Peer::Jid).chain([Peer::Everyone]);
+        Self {
+            lists: Some(Arc::clone(lists)),
+            peers: peers.collect(),
+        }
+    }
+
+    fn uses_roster(&self) -> bool {
+        self.lists.as_ref().is_some_and(|lists| lists.uses_roster())
+    }
+
+    /// Adds the groups and the subscription that the owner's clients see in the roster.
+    fn add_roster_item(&mut self, contact: Option<&Arc<Contact>>, ties: &Ties) {
+        let subscription = match contact {
+            None if ties.through.is_empty() => Subscription::None,
+            _ => {
+                let stored = contact.map_or(Subscription::None, |one| one.subscription);
+                let sees = stored.sees() || !ties.through.is_empty();
+                Subscription::of(sees, stored.is_seen() || ties.is_seen)
+            }
+        };
+        let own = contact
+            .into_iter()
+            .flat_map(|contact| contact.groups.iter());
+        let own = own.map(|name| Arc::<str>::from(&**name));
+        let groups = own.chain(ties.through.iter().cloned());
+        self.peers.extend(groups.map(Peer::Group));
+        self.peers.push(Peer::Subscription(subscription));
+    }
+
+    /// Whether the list of a session allows a stanza. Without a session, the default list decides.
+    pub fn allows(&self, session: Option<&Session>, kind: StanzaKind) -> bool {
+        let list = self.lists.as_ref().and_then(|all| all.effective(session));
+        list.is_none_or(|list| list.allows(&self.peers, kind))
+    }
+
+    /// Removes the sessions whose lists deny a stanza.
+    pub fn retain(&self, sessions: &mut Vec<Arc<Session>>, kind: StanzaKind) {
+        sessions.retain(|session| self.allows(Some(session), kind));
+    }
+
+    /// Whether any of the owner's sessions allows a stanza; without sessions, the default list.
+    pub fn any_allows(&self, sessions: &[Arc<Session>], kind: StanzaKind) -> bool {
+        match sessions {
+            [] => self.allows(None, kind),
+            _ => sessions.iter().any(|one| self.allows(Some(one), kind)),
+        }
+    }
+}
+
+impl State {
+    pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
+        let name = owner.node().unwrap_or_default();
+        let mut filter = Filter::new(owner, self.blocks.lists(name), peer);
+        if filter.uses_roster() {
+            let contact = self.rosters.contact(name, &peer.bare);
+            filter.add_roster_item(contact, &self.groups.ties(owner, &peer.bare));
+        }
+        filter
+    }
+
+    /// Whether the privacy list of a session allows a stanza from or to `peer`.
+    pub fn session_allows(&self, session: &Session, peer: &Jid, kind: StanzaKind) -> bool {
+        let filter = self.privacy_filter(&session.jid.bare, peer);
+        filter.allows(Some(session), kind)
+    }
+
+    /// The same for a JID. If no session has it, the default list of its account decides.
+    pub fn privacy_allows(&self, own: &Jid, peer: &Jid, kind: StanzaKind) -> bool {
+        let filter = self.privacy_filter(&own.bare, peer);
+        filter.lists.is_none() || filter.allows(self.sessions.get(own).map(Arc::as_ref), kind)
+    }
+}
+
+/// What else [`Facts::privacy_filter`] needs, once the owner is known to have these lists.
+pub(in crate::state) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Question> {
+    let mut questions = Vec::from_iter(owner.localpart().map(Question::SessionsOf));
+    if lists.uses_roster() {
+        questions.extend(roster_questions(owner, peer));
+    }
+    questions
+}
+
+fn roster_questions(owner: &BareJid, peer: &BareJid) -> [Question; 2] {
+    [
+        Question::Contact {
+            owner: owner.clone(),
+            contact: peer.clone(),
+        },
+        Question::Shared {
+            user: owner.clone(),
+            other: peer.clone(),
+        },
+    ]
+}
+
+impl Facts {
+    /// Needs [`Question::privacy`].
+    pub fn privacy_filter(&self, owner: &BareJid, peer: &Jid) -> Filter {
+        let Answer::PrivacyLists(lists) = self.get(&Question::privacy(owner, &peer.bare)) else {
+            return Filter::default();
+        };
+        let mut filter = Filter::new(owner, lists.as_ref(), peer);
+        if filter.uses_roster()
+            && let [Answer::Contact(contact), Answer::Ties(ties)] =
+                roster_questions(owner, &peer.bare).map(|question| self.get(&question))
+        {
+            filter.add_roster_item(contact.as_ref(), ties);
+        }
+        filter
+    }
+
+    /// The filter, and the sessions of its owner if it can deny anything.
+    fn filter_with_sessions(&self, owner: &BareJid, peer: &Jid) -> (Filter, &[Arc<Session>]) {
+        let filter = self.privacy_filter(owner, peer);
+        let name = owner.localpart().filter(|_| filter.lists.is_some());
+        let sessions = name.map(|name| self.sessions_of(&name));
+        (filter, sessions.unwrap_or_default())
+    }
+
+    /// Whether no session of `owner` accepts subscription requests from `peer`.
+    pub fn rejects_requests(&self, owner: &BareJid, peer: &Jid) -> bool {
+        let (filter, sessions) = self.filter_with_sessions(owner, peer);
+        !filter.any_allows(sessions, StanzaKind::Other)
+    }
+
+    /// Whether any session of `owner` denies messages from `peer`. A room relays an invitation to all
+    /// sessions under its own address, so one objection has to be enough.
+    pub fn rejects_invitations(&self, owner: &BareJid, peer: &Jid) -> bool {
+        let (filter, sessions) = self.filter_with_sessions(owner, peer);
+        let denies = |session: Option<&Session>| !filter.allows(session, StanzaKind::Message);
+        sessions.iter().any(|one| denies(Some(one))) || sessions.is_empty() && denies(None)
+    }
+}
+
+/// A message of a room or the server for an account that has privacy lists. Effects cannot ask
+/// questions, so it visits the collections that complete its filter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Filtering {
+    pub message: Arc<Message>,
+    pub filter: Filter,
+    contact: Option<Arc<Contact>>,
+}
+
+impl Filtering {
+    pub(super) fn start(message: Arc<Message>, filter: Filter) -> Output {
+        let filtering = Box::new(Self {
+            message,
+            filter,
+            contact: None,
+        });
+        Output::with_effect(match filtering.filter.uses_roster() {
+            true => Effect::FilterNeedsContact(filtering),
+            false => Effect::FilterReady(filtering),
+        })
+    }
+
+    pub(in crate::state) fn add_contact(mut self: Box<Self>, rosters: &Rosters) -> Output {
+        let owner = self.message.to.node().unwrap_or_default();
+        self.contact = rosters.contact(owner, &self.message.from.bare).cloned();
+        Output::with_effect(Effect::FilterNeedsGroups(self))
+    }
+
+    pub(in crate::state) fn add_groups(mut self: Box<Self>, groups: &Groups) -> Output {
+        let ties = groups.ties(&self.message.to.bare, &self.message.from.bare);
+        self.filter.add_roster_item(self.contact.as_ref(), &ties);
+        Output::with_effect(Effect::FilterReady(self))
+    }
+}
