@@ -209,6 +209,25 @@ def test_messages_and_what_belongs_to_users_come_along(moved):
     assert "Geburtstag" in notes and "<FN>Bob</FN>" in card
 
 
+def test_privacy_lists_and_blocklists_come_along(moved):
+    def asked(name, payload):
+        client = Raw(moved[1]).start_tls()
+        assert "<success" in client.plain(name, next(user["password"] for user in EXPECTED["users"] if user["username"] == name))
+        client.bind("privacy")
+        answer = ask(client, payload)
+        finish(client)
+        return answer.all("item")
+
+    for name, jids in EXPECTED["blocks"].items():
+        assert [item.get("jid") for item in asked(name, "<blocklist xmlns='urn:xmpp:blocking'/>")] == sorted(jids)
+    work = asked("carol", "<query xmlns='jabber:iq:privacy'><list name='work'/></query>")
+    assert [(item.get("type"), item.get("value"), item.get("action"), [kind.tag for kind in item]) for item in work] == [
+        ("group", "Old", "deny", ["{jabber:iq:privacy}presence-out"]),
+        ("jid", "boss@other.example", "deny", []),
+        (None, None, "allow", []),
+    ]
+
+
 def test_contacts_learn_when_somebody_was_last_online(moved):
     carol = Raw(moved[1]).start_tls()
     assert "<success" in carol.plain("carol", next(user["password"] for user in EXPECTED["users"] if user["username"] == "carol"))
