@@ -8,6 +8,8 @@ use crate::state::{Answer, Collection, Question, State, blocks, groups, rosters,
 
 /// Moving one person into or out of a group, in microseconds.
 const PER_MEMBER: usize = 2;
+/// Storing one group with its indexes, and telling sessions and rooms about it.
+const PER_GROUP: usize = 30;
 /// Changing one room or roster that names a user or group.
 const PER_REFERENCE: usize = 10;
 
@@ -34,6 +36,7 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
     use groups::Command::*;
     let members =
         |name: &str| Cost::work(PER_MEMBER * state.groups.get(name).map_or(0, |group| group.len()));
+    let each = |groups: usize| Cost::work(PER_GROUP * groups);
     match command {
         Update { name, .. } => Cost::bulk(size) + members(name),
         Delete(name) => {
@@ -47,8 +50,11 @@ pub(super) fn groups(command: &groups::Command, size: usize, state: &State) -> C
             let search = state.rooms.len() / 10 + state.sessions.len();
             members(&rename.from) * 2 + Cost::work(PER_REFERENCE * rooms + search)
         }
-        Miss(names) => names.iter().map(|name| members(name)).sum(),
-        Create { .. } | Join { .. } | Leave { .. } | JoinOnly { .. } | Renew(_) => Cost::bulk(size),
+        Miss(names) => each(names.len()) + names.iter().map(|name| members(name)).sum(),
+        Join { groups, .. } | Leave { groups, .. } => each(groups.len()),
+        JoinOnly { jid, groups } => each(groups.len() + state.groups.of(jid).count()),
+        Renew(groups) => each(groups.len()) + Cost::bulk(size),
+        Create { .. } => Cost::bulk(size),
     }
 }
 

@@ -4,7 +4,6 @@
 //! would make every change copy a part of it.
 
 use std::borrow::Borrow;
-use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use imbl::OrdMap;
@@ -12,7 +11,9 @@ use imbl::OrdMap;
 use super::Differing;
 
 /// What keys had before a command, or `None` if they were not there.
-pub type Before<K, V> = BTreeMap<K, Option<V>>;
+///
+/// It is persistent, because a command may clone its collection for each key that it changes.
+pub type Before<K, V> = OrdMap<K, Option<V>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrackedMap<K: Ord, V> {

@@ -12,6 +12,7 @@ pub(super) fn setup(input: Input) -> Vec<Command> {
         replace_roster("u0", input),
         users::Command::Renew(directory_users("synced", input)).into(),
         groups::Command::Renew(input.list(|number| directory_group(number, input, 1))).into(),
+        groups::Command::Renew(vec![directory_group(0, input, input.count)]).into(),
         Command::from(blocks::Command::Block {
             username: name("u3"),
             jids: blocked,
@@ -138,7 +139,7 @@ fn directory_group(number: usize, input: Input, members: usize) -> groups::Renew
         description: Some(input.share()),
         joined: input.others().take(members).collect(),
         left: Vec::new(),
-        id: None,
+        id: Some((number as u128).to_be_bytes()),
     }
 }
 
@@ -153,6 +154,10 @@ fn group_builders() -> Vec<Builder> {
             groups::Command::Update { name, definition }.into()
         },
         |_| groups::Command::Delete("all".into()).into(),
+        |_| {
+            let (id, from, to) = ([0; 16], "synced0".into(), "renamed".into());
+            groups::Command::RenameEntry(groups::GroupRename { id, from, to }).into()
+        },
         |input| {
             let (jid, groups) = (user(6), group_names(input));
             groups::Command::Join { jid, groups }.into()
@@ -197,8 +202,30 @@ fn split(input: Input, node: &str) -> pubsub::Split {
     }
 }
 
+fn privacy_list(input: Input) -> blocks::List {
+    let item = |number| blocks::Item {
+        peer: blocks::Peer::Jid(client(ONLINE + number)),
+        order: 0,
+        allows: false,
+        kinds: BTreeSet::new(),
+    };
+    blocks::List::numbered(input.list::<_, Vec<_>>(item))
+}
+
 fn data_builders() -> Vec<Builder> {
     vec![
+        |input| {
+            Command::from(blocks::Command::Change(blocks::Request {
+                jid: client(0),
+                serial: input.serial,
+                change: blocks::Change::Put("work".into(), privacy_list(input)),
+            }))
+        },
+        |input| {
+            let mut lists = blocks::Lists::default();
+            lists.put("work".into(), privacy_list(input));
+            blocks::Command::Import((name("u0"), lists)).into()
+        },
         |input| replace_roster("u0", input),
         |input| {
             let entry = rosters::Contact {

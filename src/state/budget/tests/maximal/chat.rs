@@ -21,15 +21,19 @@ fn send(input: Input, to_room: bool) -> Command {
     })
 }
 
+fn archived(input: Input) -> messages::Message {
+    messages::Message {
+        from: client(0),
+        to: user(1).into(),
+        stanza: message(0, false, &input.share::<String>()).stanza,
+        handling: messages::Handling::default(),
+    }
+}
+
 fn restore(input: Input, before: u64) -> Command {
     let restored = messages::Restored {
         at: Timestamp(1),
-        message: messages::Message {
-            from: client(0),
-            to: user(1).into(),
-            stanza: message(0, false, &input.share::<String>()).stanza,
-            handling: messages::Handling::default(),
-        },
+        message: archived(input),
         waits: true,
         said: None,
     };
@@ -41,8 +45,37 @@ fn restore(input: Input, before: u64) -> Command {
     }))
 }
 
+fn retract(input: Input) -> Command {
+    let tombstone = |number| messages::Tombstone {
+        message: number as u64 + 1,
+        archived: messages::Archived {
+            at: Timestamp(1),
+            message: archived(input),
+            publisher: None,
+        },
+        marks: Vec::new(),
+        was_subject: true,
+    };
+    let notice = messages::ModerationNotice {
+        stanza: input.text(),
+        text: input.text(),
+        history: 25,
+    };
+    Command::from(messages::Command::Retract(Box::new(messages::Retraction {
+        by: client(0),
+        serial: input.serial,
+        tombstones: input.list(tombstone),
+        room: Some(messages::RoomRetraction {
+            address: room("big"),
+            placeholder: input.share(),
+            notice: Some(notice),
+        }),
+    })))
+}
+
 fn message_builders() -> Vec<Builder> {
     vec![
+        retract,
         |input| send(input, false),
         |input| send(input, true),
         |input| restore(input, SETUP_COUNT as u64),

@@ -260,7 +260,9 @@ fn check_maximal(crowd: &Crowd, build: Builder, input: Input) -> Result<(), Stri
             .map_err(|over| over.to_string())?;
         let state = crowd.world.state.clone();
         let mut world = World { state };
+        println!("    {input:?}, {cost:?}");
         let (applied, exceeded) = apply_within(&mut world, command, cost);
+        println!("    accepted: {}", applied.outcome.is_ok());
         match applied.outcome {
             _ if !exceeded.is_empty() => return Err(format!("{input:?}: {exceeded:?}")),
             Ok(_) => {
@@ -301,6 +303,7 @@ fn maximal_commands_stay_within_their_estimates_and_can_be_snapshotted() {
             serial,
         };
         let smallest = build(sized((1, 1)));
+        println!("{}", kind(&smallest));
         let has_list = build(sized((2, 1))) != smallest;
         let has_text = build(sized((1, 2))) != smallest;
         let shapes = [
