@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::{Cost, accounts, messages, pubsub, rooms};
 use crate::base::xml::{Place, escaped_len};
-use crate::state::{Command, Proposal, State, private, sessions, vcards};
+use crate::state::{Command, Proposal, State, private, properties, sessions, vcards};
 
 /// The addresses and markup that the server puts around a text, for names of ordinary length.
 pub(super) const ENVELOPE: usize = 400;
@@ -50,6 +50,9 @@ fn amplification(command: &Command, size: usize, state: &State) -> Cost {
         Command::Private(private::Command::Split(new)) => {
             pubsub::account_revision(&new.username, &new.element.revision, state)
         }
+        Command::Properties(
+            properties::Command::Seed(new) | properties::Command::Delete { refill: new, .. },
+        ) => Cost::work(5 * new.len()),
         // These change one record, or a list that has a small fixed limit.
         Command::Vcards(vcards::Command::Set { .. } | vcards::Command::Delete(_))
         | Command::Private(private::Command::Set { .. })

@@ -4,7 +4,16 @@ use super::*;
 use crate::base::clock::Timestamp;
 
 pub(super) fn setup(input: Input) -> Vec<Command> {
-    vec![restore(input, 0)]
+    let settings = rooms::Settings {
+        registration_enabled: true,
+        ..define(room("big"), 0).settings
+    };
+    let open_registration = rooms::Command::Configure {
+        address: room("big"),
+        by: None,
+        settings: Box::new(settings),
+    };
+    vec![restore(input, 0), open_registration.into()]
 }
 
 pub(super) fn builders() -> Vec<Builder> {

@@ -58,13 +58,14 @@ fn restore(input: Input) -> Command {
         at: Timestamp(1),
         publisher: None,
     };
+    let owner = (user(0), pubsub::Affiliation::Owner);
     let member = |jid| (jid, pubsub::Affiliation::Member);
     let subscribed = |jid: BareJid| (jid.into(), pubsub::Subscription::Subscribed);
     Command::from(pubsub::Command::Restore(pubsub::Restoration {
         address: node(),
         created: Timestamp(1),
         settings: vec![pubsub::Setting::MaxItems(LIMITS.items)],
-        affiliations: input.others().map(member).collect(),
+        affiliations: input.others().map(member).chain([owner]).collect(),
         subscriptions: input.others().map(subscribed).collect(),
         items: input.list(item),
         replaces: true,
