@@ -129,8 +129,9 @@ impl Sessions {
         } else {
             EndReason::NodeGone
         };
-        let mut output = self.end(old, reason);
-        output.append(self.evict(evicted));
+        // Evicted sessions go first, so that they inherit no unconfirmed messages from the old one.
+        let mut output = self.evict(evicted);
+        output.append(self.end(old, reason));
         let session = Arc::new(Session {
             jid: new.jid,
             serial: cx.index,

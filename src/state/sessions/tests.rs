@@ -393,6 +393,24 @@ fn the_sessions_of_a_node_that_is_gone_end_in_slices() {
     assert_eq!(all(&world), ["bob/pad"]);
 }
 
+/// Otherwise the evicted session would inherit the other one's unconfirmed messages, and lose them.
+#[test]
+fn an_evicted_session_ends_before_the_orphan_that_the_same_login_replaces() {
+    let (mut world, _) = orphans();
+    let serial = open(&mut world, "ann/tab");
+    let jid = jid("ann/tab");
+    world.apply(Command::Detach { jid, serial });
+    let new = NewSession {
+        limit: 1,
+        ..new_session(&world, "ann/4")
+    };
+    let expected = [
+        ("ann/tab".into(), EndReason::Closed),
+        ("ann/4".into(), EndReason::NodeGone),
+    ];
+    assert_eq!(ended(&world.apply(Command::Open(new))), expected);
+}
+
 #[test]
 fn a_client_can_come_back_before_its_old_session_is_removed() {
     let (mut world, down) = orphans();
