@@ -411,7 +411,8 @@ async def test_group_and_subscription_items_match_shared_groups(scene):
     scene.api("POST", f"/users/{ben.name}/groups/{group}")
     assert await ben.presence_of(amy) == ["unavailable"]
     scene.api("DELETE", f"/users/{ben.name}/groups/{group}")
-    assert await ben.presence_of(amy) == ["available"]
+    # Leaving a shared group also repeats the presence of its members who remain contacts.
+    assert set(await ben.presence_of(amy)) == {"available"}
 
 
 @asynchronous
