@@ -178,12 +178,15 @@ impl Field {
         if mapping.name == "tel" && types.iter().all(|one| LOCATIONS.contains(one)) {
             types.push(VOICE);
         }
-        values.iter().any(|value| !value.is_empty()).then(|| Self {
-            mapping,
-            values,
-            types,
-            is_preferred: is_preferred && !mapping.types.is_empty(),
-        })
+        values
+            .iter()
+            .any(|value| !value.is_empty())
+            .then_some(Self {
+                mapping,
+                values,
+                types,
+                is_preferred: is_preferred && !mapping.types.is_empty(),
+            })
     }
 
     /// The name of the vCard4 property.

@@ -146,7 +146,8 @@ fn populated() -> Crowd {
     ];
     for command in areas.concat() {
         let kind = kind(&command);
-        crowd.world.apply(command).outcome.expect(&kind);
+        let outcome = crowd.world.apply(command).outcome;
+        assert!(outcome.is_ok(), "{kind}: {outcome:?}");
     }
     crowd
 }
@@ -333,7 +334,7 @@ fn removing_something_large_stays_within_the_budget() {
         let (kind, mut world) = (kind(&command), World { state });
         let (applied, exceeded) = apply_within(&mut world, command, Budget::CLIENT.0);
         assert!(exceeded.is_empty(), "{kind}: {exceeded:?}");
-        applied.outcome.expect(&kind);
+        assert!(applied.outcome.is_ok(), "{kind}: {:?}", applied.outcome);
         assert_snapshots(&world.state);
     }
 }
