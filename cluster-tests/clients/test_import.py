@@ -210,22 +210,17 @@ def test_messages_and_what_belongs_to_users_come_along(moved):
 
 
 def test_privacy_lists_and_blocklists_come_along(moved):
-    def asked(name, payload):
-        client = Raw(moved[1]).start_tls()
-        assert "<success" in client.plain(name, next(user["password"] for user in EXPECTED["users"] if user["username"] == name))
-        client.bind("privacy")
-        answer = ask(client, payload)
-        finish(client)
-        return answer.all("item")
+    def default_list(name):
+        # A login would change when the user was last online.
+        exported = xml.fromstring(moved[1].api("GET", f"/users/{name}/export", own=True, accept="application/xml").content)
+        query = exported.find(".//{jabber:iq:privacy}query")
+        (found,) = query.findall("{*}list")
+        assert query.find("{*}default").get("name") == found.get("name")
+        return found.get("name"), [(item.get("type"), item.get("value"), item.get("action"), [kind.tag for kind in item]) for item in found]
 
-    for name, jids in EXPECTED["blocks"].items():
-        assert [item.get("jid") for item in asked(name, "<blocklist xmlns='urn:xmpp:blocking'/>")] == sorted(jids)
-    work = asked("carol", "<query xmlns='jabber:iq:privacy'><list name='work'/></query>")
-    assert [(item.get("type"), item.get("value"), item.get("action"), [kind.tag for kind in item]) for item in work] == [
-        ("group", "Old", "deny", ["{jabber:iq:privacy}presence-out"]),
-        ("jid", "boss@other.example", "deny", []),
-        (None, None, "allow", []),
-    ]
+    assert default_list("zoë") == ("blocklist", [("jid", jid, "deny", []) for jid in EXPECTED["blocks"]["zoë"]])
+    work = [("group", "Old", "deny", ["{jabber:iq:privacy}presence-out"]), ("jid", "boss@other.example", "deny", []), (None, None, "allow", [])]
+    assert default_list("carol") == ("work", work)
 
 
 def test_contacts_learn_when_somebody_was_last_online(moved):
