@@ -75,9 +75,13 @@ impl Lobby {
 
     fn facts(&mut self, command: &Command) -> Facts {
         let (mut facts, cx) = (Facts::default(), self.cx());
-        for question in Rooms::questions(command) {
+        let mut questions = Rooms::questions(command);
+        while let Some(question) = questions.pop() {
             let step = Step::answer(question.collection(), vec![question]);
             if let Report::Answers(answers) = self.world.state.perform(&cx, step) {
+                for (question, answer) in &answers {
+                    questions.extend(question.follow_up(answer));
+                }
                 facts.extend(answers);
             }
         }
