@@ -389,6 +389,21 @@ def test_messages_without_a_body_are_archived_by_one_rule_in_chats_and_rooms(nod
     assert User(nodes[2]).join(room, "Late") == []
 
 
+@pytest.mark.parametrize("hint", ["no-store", "no-permanent-store"])
+def test_a_storage_hint_does_not_protect_a_message_from_moderation(nodes, hint):
+    room, owner, author = meet(nodes)
+    stanza_id = author.say(room, body("spam") + f"<{hint} xmlns='urn:xmpp:hints'/>")
+    assert owner.moderate(room, stanza_id).get("type") == "result"
+    assert chat_history(nodes[2], room) == [BY_MODERATOR, "[removed a message]"]
+
+
+def test_a_repeated_moderation_adds_no_notice(nodes):
+    room, owner, author = meet(nodes)
+    stanza_id = author.say(room, body("spam"))
+    assert [owner.moderate(room, stanza_id).get("type") for _ in range(3)] == ["result"] * 3
+    assert chat_history(nodes[2], room) == [BY_MODERATOR, "[removed a message]"]
+
+
 def test_a_node_that_catches_up_from_a_snapshot_gets_the_tombstones(nodes):
     room, owner, author = meet(nodes)
     # The receiver of a snapshot compares its last record with the sender's.

@@ -103,7 +103,7 @@ impl Service {
     }
 
     /// Replaces a message of a room and its corrections with tombstones, and has the room send
-    /// `notice`.
+    /// `notice`. If the message has been removed already, nothing happens.
     ///
     /// # Errors
     /// See [`RetractionError`].
@@ -115,6 +115,10 @@ impl Service {
     ) -> Result<(), RetractionError> {
         let find = move |search: &Search| search.any_message(&stanza_id);
         let tombstones = self.prepare_tombstones(&request, find).await?;
+        let retracted = self.local().messages.retracted.clone();
+        if tombstones.iter().all(|one| retracted.contains(one.message)) {
+            return Ok(());
+        }
         let notice = Some(ModerationNotice {
             stanza: notice,
             text: MODERATION_TEXT.into(),

@@ -200,7 +200,8 @@ impl Server {
         let secret = self.service.room_secret(at.state);
         let id = occupant_id(&secret, &from.bare, &message.from.bare);
         let in_archive = self.service.archive_ids(at.state).of(message.id);
-        let in_archive = (!is_transient).then_some(in_archive);
+        // Moderators need an id for every text, also for one that the archive does not list.
+        let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
         let outgoing = Outgoing::to_client(Arc::new(text));
         for one in at.room.iter().filter(|one| self.has(one)) {
