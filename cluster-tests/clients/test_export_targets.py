@@ -22,6 +22,9 @@ MANUAL = pathlib.Path(__file__).parents[2] / "docs/operating/export.md"
 PASSWORDS = {"admin": PASSWORD, "ann": "secret", "bob": "secret", "zoë": "pässwörd"}
 NICK = "<nick xmlns='http://jabber.org/protocol/nick'>Annie</nick>"
 
+BOOKMARKS = "urn:xmpp:bookmarks:1"
+ROOM = f"tea@conference.{DOMAIN}"
+
 
 @pytest.fixture(scope="module")
 def source():
@@ -39,6 +42,16 @@ def source():
         ann,
         f"<pubsub xmlns='http://jabber.org/protocol/pubsub'><publish node='http://jabber.org/protocol/nick'><item id='a'>{NICK}</item></publish></pubsub>",
     )
+    # ann has a list with a web page, as an older client stores it. zoë has only an item of the bookmarks node.
+    room = "name='Tea &amp; cake' autojoin='true'><nick>Me</nick><password>earl</password></conference>"
+    page = "<url name='Menu' url='https://example.org/menu'/>"
+    change(ann, f"<query xmlns='jabber:iq:private'><storage xmlns='storage:bookmarks'>{page}<conference jid='{ROOM}' {room}</storage></query>")
+    zoe = Raw(node).start_tls()
+    zoe.plain("zoë", PASSWORDS["zoë"])
+    zoe.bind()
+    item = f"<item id='{ROOM}'><conference xmlns='{BOOKMARKS}' {room}</item>"
+    change(zoe, f"<pubsub xmlns='http://jabber.org/protocol/pubsub'><publish node='{BOOKMARKS}'>{item}</publish></pubsub>")
+    finish(zoe)
     ann.send(f"<presence type='subscribe' to='bob@{DOMAIN}'/><message type='chat' to='bob@{DOMAIN}'><body>see you</body></message>")
     finish(ann)
     yield node
@@ -95,6 +108,12 @@ def check_accounts(port):
     assert "Bob &amp; Co" in ask(sessions["ann"], "<query xmlns='jabber:iq:roster'/>")
     assert "Ann Öst" in ask(sessions["ann"], "<vCard xmlns='vcard-temp'/>")
     assert "milk" in ask(sessions["ann"], "<query xmlns='jabber:iq:private'><note xmlns='urn:example'/></query>")
+    for user, pages in {"ann": ["Menu"], "zoë": []}.items():
+        answer = ask(sessions[user], "<query xmlns='jabber:iq:private'><storage xmlns='storage:bookmarks'/></query>")
+        (room,) = answer.all("conference")
+        assert room.attrib == {"jid": ROOM, "name": "Tea & cake", "autojoin": "true"}
+        assert (room.findtext("{*}nick"), room.findtext("{*}password")) == ("Me", "earl")
+        assert [page.get("name") for page in answer.all("url")] == pages
     return sessions
 
 
@@ -155,6 +174,8 @@ def test_everyone_logs_in_to_prosody(source, tmp_path):
         eventually(lambda: is_listening(port), "Prosody's port")
         ann = check_accounts(port)["ann"]
         assert "Annie" in ask(ann, "<pubsub xmlns='http://jabber.org/protocol/pubsub'><items node='http://jabber.org/protocol/nick'/></pubsub>")
+        bookmarks = ask(ann, f"<pubsub xmlns='http://jabber.org/protocol/pubsub'><items node='{BOOKMARKS}'/></pubsub>")
+        assert [item.get("id") for item in bookmarks.all("item")] == [ROOM]
         assert "see you" in ann.send("<iq type='set' id='mam'><query xmlns='urn:xmpp:mam:2'/></iq>").expect("message", child="result")
 
 

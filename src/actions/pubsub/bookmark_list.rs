@@ -24,6 +24,16 @@ pub struct List {
     pub rest: Option<String>,
 }
 
+/// Whether an element of private storage is the list.
+pub fn is_list(element: &str) -> bool {
+    Element::parse(element).is_some_and(|root| root.name == LIST && root.namespace == OLD)
+}
+
+/// Whether a PEP node holds the bookmarks.
+pub fn is_node(name: &str) -> bool {
+    name == NEW
+}
+
 /// Takes the rooms out of the list of an older client.
 pub fn take(list: &str) -> List {
     let Some(root) = Element::parse(list).filter(|root| root.name == LIST) else {

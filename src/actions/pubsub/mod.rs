@@ -5,7 +5,7 @@
 
 pub mod access;
 mod avatars;
-mod bookmark_list;
+pub mod bookmark_list;
 mod bookmarks;
 mod limits;
 mod mapped_vcards;

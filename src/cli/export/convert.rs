@@ -7,11 +7,14 @@ use std::io::{self, BufRead, Write};
 
 use clap::ValueEnum;
 use data_encoding::BASE64;
+use quick_xml::escape::unescape;
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::reader::Reader;
 use quick_xml::writer::Writer;
 
+use super::private::PrivateStorage;
 use crate::actions::export::SERVER;
+use crate::actions::pubsub::bookmark_list;
 
 const FOOTER: &str = "</host></server-data>\n";
 /// `prosody-migrator` reports an error for a file that has no archive.
@@ -111,6 +114,7 @@ impl<R: BufRead> Converter<R> {
         write!(out, "<user name='{name}'>")?;
         // The credentials are written last, because the lockout follows them in the export.
         let (mut credentials, mut is_locked, mut has_archive) = (Vec::new(), false, false);
+        let mut private = PrivateStorage::default();
         loop {
             let tag = match self.event()? {
                 Event::Start(tag) => tag,
@@ -130,8 +134,11 @@ impl<R: BufRead> Converter<R> {
                     is_locked = attribute(&tag, "locked")?.is_some();
                     self.copy(tag, &mut io::sink())?;
                 }
-                // ejabberd would hold these in memory and then ignore them.
-                ("scram-credentials" | "archive" | "pubsub", Server::Ejabberd) => {
+                ("query", _) if is_private_storage(&tag)? => self.private_storage(&mut private)?,
+                ("pubsub", Server::Prosody) => self.pubsub(tag, &mut private, out)?,
+                // ejabberd would hold the following in memory and then ignore them.
+                ("pubsub", Server::Ejabberd) => self.pubsub(tag, &mut private, &mut io::sink())?,
+                ("scram-credentials" | "archive", Server::Ejabberd) => {
                     self.copy(tag, &mut io::sink())?;
                 }
                 _ => {
@@ -140,6 +147,7 @@ impl<R: BufRead> Converter<R> {
                 }
             }
         }
+        private.write(out)?;
         if server == Server::Prosody && !has_archive {
             out.write_all(EMPTY_ARCHIVE.as_bytes())?;
         }
@@ -151,6 +159,61 @@ impl<R: BufRead> Converter<R> {
             out.write_all(&credentials)?;
         }
         out.write_all(b"</user>")
+    }
+
+    /// Reads the children of a private storage query whose start tag has been read.
+    fn private_storage(&mut self, private: &mut PrivateStorage) -> io::Result<()> {
+        loop {
+            let mut element = Vec::new();
+            match self.event()? {
+                Event::Start(tag) => self.copy(tag, &mut element)?,
+                Event::End(_) => return Ok(()),
+                other => Writer::new(&mut element).write_event(other)?,
+            }
+            private.add_element(String::from_utf8(element).map_err(invalid)?);
+        }
+    }
+
+    /// Copies `<pubsub>`, and adds the room bookmarks among its items to `private`.
+    fn pubsub(
+        &mut self,
+        start: BytesStart<'static>,
+        private: &mut PrivateStorage,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
+        Writer::new(&mut *out).write_event(Event::Start(start))?;
+        let (mut depth, mut is_bookmarks, mut id) = (1_usize, false, String::new());
+        while depth > 0 {
+            let event = self.event()?;
+            // The levels are <pubsub>, <items>, <item> and the payload.
+            if is_bookmarks && depth == 3 && !matches!(event, Event::End(_)) {
+                let mut payload = Vec::new();
+                match event {
+                    Event::Start(tag) => self.copy(tag, &mut payload)?,
+                    other => Writer::new(&mut payload).write_event(other)?,
+                }
+                out.write_all(&payload)?;
+                let room = unescape(&id).map_err(invalid)?;
+                private.add_bookmark(&room, &String::from_utf8_lossy(&payload));
+                continue;
+            }
+            match &event {
+                Event::Start(tag) => {
+                    if depth == 1 {
+                        let node = attribute(tag, "node")?.unwrap_or_default();
+                        is_bookmarks =
+                            tag.name().as_ref() == "items" && bookmark_list::is_node(&node);
+                    } else if depth == 2 {
+                        id = attribute(tag, "id")?.unwrap_or_default();
+                    }
+                    depth += 1;
+                }
+                Event::End(_) => depth -= 1,
+                _ => {}
+            }
+            Writer::new(&mut *out).write_event(event)?;
+        }
+        Ok(())
     }
 
     /// Copies an element whose start tag has been read.
@@ -201,6 +264,10 @@ impl<R: BufRead> Converter<R> {
             Err(error) => Err(invalid(error)),
         }
     }
+}
+
+fn is_private_storage(query: &BytesStart) -> io::Result<bool> {
+    Ok(attribute(query, "xmlns")?.as_deref() == Some("jabber:iq:private"))
 }
 
 /// The value is still escaped. That makes no difference for the parts of a JID, which cannot contain

@@ -1,6 +1,7 @@
 //! `hearth export`: writes the cluster's data as XEP-0227.
 
 mod convert;
+mod private;
 
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, BufRead, BufReader, BufWriter};
