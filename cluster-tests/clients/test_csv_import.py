@@ -9,6 +9,7 @@ import pytest
 
 from conftest import PASSWORD, SECRET, Node, create_user
 from web_browser import WebBrowser
+from xmpp_client import Raw
 
 
 @pytest.fixture
@@ -118,6 +119,27 @@ def test_group_names_are_neither_split_nor_duplicated(node, cli):
     assert groups(node, "cy") == ["Sales, North"]
     assert groups(node, "dan") == groups(node, "eve") == ["Café", "Night"]
     assert imported(node, "username,groups\nann,NIGHT;Day\n")["newGroups"] == ["Day"]
+
+
+def test_an_export_from_google_workspace_is_read_without_its_masked_passwords(node, cli):
+    header = "First Name [Required],Last Name [Required],Email Address [Required],Password [Required],Org Unit Path [Required],Status [READ ONLY]"
+    table = f"{header}\nGil,Ek,gil@corp.example,****,/,Active\nHal,Ek,hal@corp.example,****,/,Suspended\n"
+    result = imported(node, table)
+    assert any("masked passwords" in warning and "rows: 2, first in line 2" in warning for warning in result["warnings"])
+    assert [one["why"] for one in result["refused"]] == ["no password for gil"]
+    # The CLI generates the password that the file lacks.
+    status, output = cli("user import --yes", table)
+    assert status == 0, output
+    assert (user(node, "gil")["name"], user(node, "gil")["email"]) == ("Gil Ek", "gil@corp.example")
+    assert user(node, "hal") is None
+    assert "<failure" in Raw(node, "tls").plain("gil", "****")
+
+
+@pytest.mark.parametrize(("username", "reason"), [("1.23457E+11", "rounded"), ("1,23457E+11", "rounded"), ("CORP\\k13", "Windows domain")])
+def test_a_suspicious_username_gets_a_warning(node, username, reason):
+    table = f"Login;Name\n123457;A\nd\\27artagnan;B\n{username};C\n"
+    (warning,) = imported(node, table, "dryRun=true")["warnings"]
+    assert reason in warning and "rows: 1, first in line 4" in warning
 
 
 def test_conflicting_rows_summary_rows_and_error_values_change_nothing(node):

@@ -254,7 +254,7 @@ pub struct Columns {
 impl Columns {
     /// `None` if this line does not name columns: one of them must tell who is who.
     pub fn of(names: &StringRecord) -> Option<Self> {
-        let folded: Vec<String> = names.iter().map(fold).collect();
+        let folded: Vec<String> = names.iter().map(fold_header).collect();
         let place = |name: &&str| folded.iter().position(|own| own == name);
         let known =
             |(column, names): &(Column, &[&str])| Some((*column, names.iter().find_map(place)?));
@@ -294,7 +294,7 @@ impl Columns {
     /// Whether the header of the username column is `name`, given in folded form.
     pub fn username_header_is(&self, name: &str) -> bool {
         let mut known = self.known.iter();
-        known.any(|(column, _, header)| *column == Column::Username && fold(header) == name)
+        known.any(|(column, _, header)| *column == Column::Username && fold_header(header) == name)
     }
 
     pub fn has_principal_names(&self) -> bool {
@@ -326,10 +326,18 @@ impl Columns {
 
 /// Whether a cell holds a known column header.
 pub fn is_header(cell: &str) -> bool {
-    let cell = fold(cell);
+    let cell = fold_header(cell);
     NAMES
         .iter()
         .any(|(_, names)| names.contains(&cell.as_str()))
+}
+
+/// Folds a header without the `[Required]` or `[READ ONLY]` that Google Workspace appends.
+fn fold_header(header: &str) -> String {
+    match header.rsplit_once('[') {
+        Some((name, note)) if ["required", "readonly"].contains(&fold(note).as_str()) => fold(name),
+        _ => fold(header),
+    }
 }
 
 /// Lowercases a text and drops everything but letters and digits.

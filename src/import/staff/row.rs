@@ -65,23 +65,56 @@ const INACTIVE: &[&str] = &[
 /// How many distinct values a warning quotes.
 const QUOTED_MAX: usize = 10;
 
-/// Cell values that were not taken literally.
+/// The escape sequences of JID Escaping (XEP-0106), without their backslash.
+const JID_ESCAPES: &[&str] = &["20", "22", "26", "27", "2f", "3a", "3c", "3e", "40", "5c"];
+
+/// The rows that one warning applies to.
+#[derive(Default)]
+struct Rows {
+    count: usize,
+    first_line: u64,
+}
+
+impl Rows {
+    fn add(&mut self, line: u64) {
+        if self.count == 0 {
+            self.first_line = line;
+        }
+        self.count += 1;
+    }
+
+    fn warning(&self, text: &str) -> Option<String> {
+        let (rows, line) = (self.count, self.first_line);
+        (rows > 0).then(|| format!("{text} (rows: {rows}, first in line {line})"))
+    }
+}
+
+/// Cell values that were not taken literally, or are probably not what was meant.
 #[derive(Default)]
 pub struct Findings {
-    /// The number of rows with an error value, and the first of their lines.
-    error_values: Option<(usize, u64)>,
+    error_values: Rows,
+    masked_passwords: Rows,
+    rounded_usernames: Rows,
+    domain_usernames: Rows,
     unknown_statuses: BTreeSet<String>,
 }
 
 impl Findings {
     pub fn warnings(self) -> impl Iterator<Item = String> {
-        let errors = self.error_values.map(|(rows, line)| {
-            format!("spreadsheet errors such as #N/A are treated as empty cells (rows: {rows}, first in line {line})")
-        });
+        let errors = [
+            self.error_values.warning("spreadsheet errors such as #N/A are treated as empty cells"),
+            self.masked_passwords.warning("masked passwords such as **** are treated as empty cells"),
+            self.rounded_usernames.warning(
+                "usernames such as 1.23457E+11 are numbers that a spreadsheet has rounded: format the column as text and save the file again",
+            ),
+            self.domain_usernames.warning(
+                "usernames such as CORP\\name keep their Windows domain: remove it unless users are to type it when they log in",
+            ),
+        ];
         let statuses = Vec::from_iter(self.unknown_statuses).join(", ");
         let statuses = (!statuses.is_empty())
             .then(|| format!("unknown account statuses are treated as active: {statuses}"));
-        errors.into_iter().chain(statuses)
+        errors.into_iter().flatten().chain(statuses)
     }
 }
 
@@ -106,7 +139,7 @@ pub fn person(
         .cells(row)
         .any(|(.., cell)| ERROR_VALUES.contains(&clean(cell)))
     {
-        findings.error_values.get_or_insert((0, line)).0 += 1;
+        findings.error_values.add(line);
     }
     let cell = |column| {
         let cell = columns.get(row, column).map(clean);
@@ -121,6 +154,13 @@ pub fn person(
         (true, username) => (username, cell(Column::DerivedFrom)),
     };
     let username = username.unwrap_or_default();
+    let username = clean_username(&username);
+    if is_scientific_notation(username) {
+        findings.rounded_usernames.add(line);
+    }
+    if has_windows_domain(username) {
+        findings.domain_usernames.add(line);
+    }
     let (first, name) = (cell(Column::FirstName), cell(Column::Name));
     let last = cell(Column::LastName).or_else(|| name.clone());
     let first_and_last = first.map(|first| match last {
@@ -129,11 +169,16 @@ pub fn person(
     });
     // Spaces may be part of a password.
     let password = columns.get(row, Column::Password);
-    let password = password.filter(|password| has_value(clean(password)));
+    let mut password = password.filter(|password| has_value(clean(password)));
+    // Google Workspace exports every password as `****`.
+    if password.is_some_and(|password| clean(password).chars().all(|c| c == '*')) {
+        findings.masked_passwords.add(line);
+        password = None;
+    }
     let department = || cell(Column::Department).map(|name| vec![name]);
     Ok(Person {
         line,
-        username: clean_username(&username).to_owned(),
+        username: username.to_owned(),
         derived_from,
         name: cell(Column::FullName)
             .or(first_and_last)
@@ -183,6 +228,19 @@ fn clean_username(username: &str) -> &str {
         username = clean(rest);
     }
     if has_value(username) { username } else { "" }
+}
+
+/// Such as `1.23457E+11`, or `1,23457E+11` in other locales.
+fn is_scientific_notation(username: &str) -> bool {
+    username.contains('+')
+        && username.starts_with(|c: char| c.is_ascii_digit())
+        && username.replace(',', ".").parse::<f64>().is_ok()
+}
+
+/// Such as `CORP\name`, but not the escaped `d\27artagnan`.
+fn has_windows_domain(username: &str) -> bool {
+    let is_escape = |rest: &str| JID_ESCAPES.iter().any(|code| rest.starts_with(*code));
+    username.split('\\').skip(1).any(|rest| !is_escape(rest))
 }
 
 fn local_part(address: &str) -> String {
