@@ -14,6 +14,7 @@ from device import BIND, BIND2, SM, Device
 from stanzas import ask, change, exchange
 from test_xmpp_rooms import MUC, SERVICE, configure, enter
 from uploads import LISTENER, UPLOAD, https
+from xml_stream import Stanza
 from xmpp_client import HEADER, Raw, wait_for_pubsub
 
 DISCO = "<query xmlns='http://jabber.org/protocol/disco#info'/>"
@@ -85,7 +86,9 @@ def test_an_acknowledgement_that_is_too_high_gets_both_counts(server):
 def test_the_longest_detached_session_is_evicted_at_the_limit(server):
     create_user(server, "tabs")
     tabs = [login(server, "tabs", f"tab{n}") for n in range(SESSION_LIMIT)]
-    assert "<resource-constraint" in refused_bind(server, "tabs")
+    refusal = Stanza(refused_bind(server, "tabs"))
+    assert refusal.error == "resource-constraint" and f"the limit is {SESSION_LIMIT} per user" in refusal.all("text")[0].text
+    assert "xmpp.sessions_per_user" in Device("tabs").by_password(server).answer
 
     def detach(n):
         tabs[n].send(f"<enable xmlns='{SM}' resume='true'/>").expect("enabled")

@@ -48,7 +48,10 @@ impl Negotiation<'_> {
                 self.channel.put(&result(request).with_child(bind));
                 Ok(Ok(bound))
             }
-            Err(error) => refuse(refusal(&error)?),
+            Err(error) => {
+                let limit = self.server.service.config().xmpp.sessions_per_user;
+                refuse(refusal(&error, limit)?)
+            }
         }
     }
 }
@@ -107,7 +110,7 @@ pub async fn open(
 
 /// How the client is told (RFC 6120 §7.6.2, §7.7.2). An account that has just been locked or
 /// deleted loses its stream.
-fn refusal(error: &ServiceError) -> Result<StanzaError, StreamError> {
+fn refusal(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
     Ok(match error {
         ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_)) => {
             return Err(StreamCondition::NotAuthorized.into());
@@ -116,6 +119,11 @@ fn refusal(error: &ServiceError) -> Result<StanzaError, StreamError> {
             StanzaError::new(StanzaCondition::Conflict).with_type(StanzaErrorType::Modify)
         }
         ServiceError::Refused(Refusal::NotASession(_)) => StanzaCondition::BadRequest.into(),
+        ServiceError::Refused(Refusal::TooManySessions(_)) => {
+            StanzaError::new(StanzaCondition::ResourceConstraint).with_text(format!(
+                "too many sessions: the limit is {session_limit} per user (xmpp.sessions_per_user), so disconnect another client first"
+            ))
+        }
         _ => StanzaCondition::ResourceConstraint.into(),
     })
 }

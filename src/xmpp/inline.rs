@@ -217,6 +217,7 @@ fn refused(error: &ServiceError) -> SaslFailure {
         ServiceError::Refused(Refusal::UserLocked(_)) => SaslFailure::AccountDisabled,
         ServiceError::Refused(Refusal::UserNotFound(_)) => SaslFailure::NotAuthorized,
         ServiceError::Refused(Refusal::TokenEnded) => SaslFailure::CredentialsExpired,
+        ServiceError::Refused(Refusal::TooManySessions(_)) => SaslFailure::TooManySessions,
         _ => SaslFailure::TemporaryAuthFailure,
     }
 }

@@ -60,6 +60,8 @@ names! {
         TemporaryAuthFailure = "temporary-auth-failure",
         /// Too many logins have failed lately.
         Throttled = "temporary-auth-failure",
+        /// The user has as many sessions as are allowed.
+        TooManySessions = "temporary-auth-failure",
         /// The client has signed another connection than this one.
         OtherChannel = "not-authorized",
         /// The client has not seen that connections can be bound here.
@@ -85,6 +87,9 @@ impl SaslFailure {
     fn text(self) -> Option<&'static str> {
         match self {
             Self::Throttled => Some("too many logins have failed; try again in a minute"),
+            Self::TooManySessions => Some(
+                "too many sessions: the limit per user (xmpp.sessions_per_user) is reached, so disconnect another client first",
+            ),
             Self::OtherChannel => Some("channel-bindings-dont-match"),
             Self::Downgraded => Some("server-does-support-channel-binding"),
             Self::UnknownBinding => Some("unsupported-channel-binding-type"),
