@@ -131,3 +131,8 @@ def test_the_jobs_of_an_account_follow_a_rename_and_end_with_it(node):
     assert node.api("POST", "/users", json={"username": "lee", "password": "pass phrase"}).ok
     entrust("lee")
     assert jobs_of("lee") == []
+
+
+def test_the_reference_lists_the_values_of_on_error(node):
+    parameters = node.api("GET", "/openapi.json", own=True).json()["paths"]["/jobs"]["post"]["parameters"]
+    assert [one["schema"]["enum"] for one in parameters if one.get("name") == "onError"] == [["stop", "continue"]]

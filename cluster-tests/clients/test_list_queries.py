@@ -136,6 +136,23 @@ def test_a_query_that_cannot_match_is_rejected(nodes, path, field):
     assert (answer.status_code, answer.json()["resource"]) == (400, field)
 
 
+@pytest.mark.parametrize(
+    ("query", "problem"),
+    [
+        ({"filter": "name=a OR name=b"}, "does not support OR"),
+        ({"filter": "name=a and email=b"}, "AND in upper case"),
+        ({"filter": "name=Mira Holt"}, "double quotes around a value with spaces"),
+        ({"filter": 'name="Mira'}, "not closed"),
+        ({"filter": "name=a AND"}, "a field, an operator and a value"),
+        ({"filter": " AND ".join(["name=a"] * 11)}, "more than 10 comparisons"),
+        ({"sort": "name,username"}, "sort takes one field"),
+    ],
+)
+def test_a_syntax_error_names_the_problem(nodes, query, problem):
+    answer = nodes[0].api("GET", "/users", params=query)
+    assert answer.status_code == 400 and problem in answer.json()["message"], answer.text
+
+
 def test_the_offset_of_the_audit_log_applies_to_the_first_page_only(nodes):
     whole = column(nodes, f"{API}/logs/security?offset=2", "logId")
     assert column(nodes, f"{API}/logs/security?offset=2&after=&limit=3", "logId") == whole

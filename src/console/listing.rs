@@ -60,7 +60,9 @@ impl<T: Row> Listing<T> {
         rows: impl FnOnce(&str, &'c str) -> I,
     ) -> Self {
         let (find, after) = (call.query.get(FIND), call.query.get(AFTER));
-        let filter = Filter::parse(find).and_then(|filter| filter.compile(field_type::<T>).ok());
+        let filter = Filter::parse(find)
+            .ok()
+            .and_then(|filter| filter.compile(field_type::<T>).ok());
         let words = if filter.is_some() { "" } else { find };
         let filter = filter.unwrap_or_default();
         let sort = Some(Sort::parse(call.query.get(SORT)));

@@ -34,6 +34,10 @@ impl Sort {
     /// The field is unknown, or its values have no order.
     pub fn check(&self, type_of: impl Fn(&str) -> Option<FieldType>) -> Result<(), FieldError> {
         let path = FieldPath::parse(&self.field);
+        if path.name.contains(',') {
+            let message = String::from("sort takes one field, not a list of fields");
+            return Err(path.error(message));
+        }
         if path.resolve(type_of)? == FieldType::TextList {
             let message = format!("{} is a list: sort by a field with one value", path.name);
             return Err(path.error(message));

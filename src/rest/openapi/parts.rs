@@ -59,11 +59,15 @@ pub fn path_parameter(name: &str) -> Value {
 }
 
 pub fn query_parameter(parameter: &Parameter) -> Value {
+    let schema = match parameter.values {
+        [] => json!({ "type": parameter.kind }),
+        values => json!({ "type": parameter.kind, "enum": values }),
+    };
     json!({
         "name": parameter.name,
         "in": "query",
         "description": parameter.about,
-        "schema": { "type": parameter.kind },
+        "schema": schema,
     })
 }
 

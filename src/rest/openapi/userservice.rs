@@ -54,6 +54,7 @@ fn parameters() -> Vec<Value> {
             name,
             about,
             kind: "string",
+            values: &[],
         })
     };
     [kind]

@@ -78,6 +78,14 @@ pub struct Parameter {
     pub about: &'static str,
     /// Its JSON type: `string`, `integer` or `boolean`.
     pub kind: &'static str,
+    /// The allowed values. Empty if there is no such list.
+    pub values: &'static [&'static str],
+}
+
+impl Parameter {
+    pub const fn one_of(self, values: &'static [&'static str]) -> Self {
+        Self { values, ..self }
+    }
 }
 
 /// The parameter of all writes that can be tried.
@@ -316,6 +324,7 @@ pub const fn boolean(name: &'static str, about: &'static str) -> Parameter {
         name,
         about,
         kind: "boolean",
+        values: &[],
     }
 }
 
@@ -324,6 +333,7 @@ pub const fn string(name: &'static str, about: &'static str) -> Parameter {
         name,
         about,
         kind: "string",
+        values: &[],
     }
 }
 
@@ -332,5 +342,6 @@ pub const fn integer(name: &'static str, about: &'static str) -> Parameter {
         name,
         about,
         kind: "integer",
+        values: &[],
     }
 }

@@ -468,8 +468,9 @@ pub static OWN_ROUTES: &[Route] = &[
             .query(&[
                 string(
                     "onError",
-                    "`stop`, which is the default, or `continue`: what a line does that fails",
-                ),
+                    "Whether the job stops at its first failed line (the default) or continues",
+                )
+                .one_of(&["stop", "continue"]),
                 string(
                     "absent",
                     "What becomes of users who are not in a list: `stay`, `lock` or `delete`",

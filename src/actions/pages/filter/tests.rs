@@ -120,6 +120,6 @@ fn a_syntax_error_is_rejected() {
         "a=1 AND",
         &eleven,
     ] {
-        assert_eq!(Filter::parse(bad), None, "{bad}");
+        assert!(Filter::parse(bad).is_err(), "{bad}");
     }
 }

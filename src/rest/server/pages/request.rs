@@ -54,18 +54,19 @@ impl PageRequest {
                 "This list has one order: the newest come first",
             ));
         }
-        let filter = text("filter").map_or_else(|| Some(Filter::default()), Filter::parse);
+        let filter = text("filter").map_or_else(|| Ok(Filter::default()), Filter::parse);
         let fields = text("fields")
             .into_iter()
             .flat_map(|fields| fields.split(','));
         let digest = digest(&call.path, query);
         Ok(Some(Self {
             limit: limit.ok_or_else(|| bad("limit", "limit is a number from 1 to 1000"))?,
-            cursor: text("after").map(|token| cursor(token, &digest)).transpose()?,
+            cursor: text("after")
+                .map(|token| cursor(token, &digest))
+                .transpose()?,
             sort,
-            filter: filter.ok_or_else(|| {
-                let message = "filter has up to ten comparisons, such as name=\"Mira Holt\" AND email:example.org";
-                bad("filter", message)
+            filter: filter.map_err(|error| {
+                ApiError::illegal(error.to_string(), query.get("filter").unwrap_or_default())
             })?,
             fields: fields.map(|field| FieldPath::parse(field.trim())).collect(),
             digest,
