@@ -11,7 +11,7 @@ use super::identity::Bindings;
 use super::settings::Settings;
 use super::{Trouble, no_servers, person};
 use crate::actions::properties::LDAP_OFFLINE_HOURS;
-use crate::actions::{Caller, Service, ServiceError};
+use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
@@ -116,10 +116,18 @@ impl Service {
             }
             Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
             Ok(Attempt::Denied(verdict)) => Some(verdict),
-            Ok(Attempt::Accepted(..)) if entry.is_some() => Some(Verdict::Accepted),
             Ok(Attempt::Accepted(found, peer)) => {
                 let caller = Caller::new("directory", peer, "LDAP");
-                Some(self.provision(&caller, *found).await?)
+                let Some(entry) = entry else {
+                    return Ok(Ok(Some(self.provision(&caller, *found).await?)));
+                };
+                if has_newer_password(entry, &found.person.entry) {
+                    let recorded = self.record_password_change(&caller, name, *found, password);
+                    if let Err(error) = recorded.await {
+                        tracing::warn!(user = %name, %error, "cannot record a password change before the next LDAP sync");
+                    }
+                }
+                Some(Verdict::Accepted)
             }
         };
         Ok(Ok(verdict))
@@ -211,11 +219,46 @@ impl Service {
             return Ok(Verdict::Rejected);
         }
         let id = found.person.entry.id;
-        self.welcome(caller, found).await?;
+        let text = AuditText::new(format!("{name} came from the directory"));
+        self.sync_user(caller, text, found).await?;
         // Another account may have taken the name in the meantime.
         let state = self.read().await?;
         let entry = state.users.get(&name).and_then(|user| user.entry.as_ref());
         Ok(entry.is_some_and(|entry| entry.id == id).into())
+    }
+
+    /// Revokes what belongs to the old password now. If that were left to the next sync, it would
+    /// also revoke the session and the cached credentials of this login.
+    async fn record_password_change(
+        &self,
+        caller: &Caller,
+        name: &Localpart,
+        mut found: person::Found,
+        password: &Secret,
+    ) -> Result<(), ServiceError> {
+        let state = self.read().await?;
+        let Some((user, entry)) = state
+            .users
+            .get(name)
+            .and_then(|user| Some((user, user.entry.as_ref()?)))
+        else {
+            return Ok(());
+        };
+        // Only a sync may reopen an account: a login also finds entries outside the search filter.
+        if entry.is_closed() || !has_newer_password(entry, &found.person.entry) {
+            return Ok(());
+        }
+        // Active Directory accepts the old password for a while. The sync must end such a session.
+        let (hasher, cached) = (&self.parts.hasher, user.verifier.clone());
+        if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
+            return Ok(());
+        }
+        found.person.username = name.clone();
+        let text = AuditText::new(format!("the password of {name} changed in the directory"));
+        self.sync_user(caller, text, found).await?;
+        // The new credentials are cached next, against this node's copy of the entry.
+        self.read().await?;
+        Ok(())
     }
 
     /// Whether this is the password that was right there the last time. `None` if that was too long
@@ -280,7 +323,7 @@ impl Service {
                     .await?,
             ),
         };
-        // Where the directory dates password changes, the sync revokes. Active Directory accepts
+        // Where the directory dates password changes, a new date revokes. Active Directory accepts
         // the old password for a while, which would look like another change here.
         let is_changed = !is_known && entry.verified.is_some() && entry.password.is_empty();
         let verified = Verified {
@@ -292,6 +335,14 @@ impl Service {
         self.act_repeatedly(Command::Users(User::Remember(verified)))
             .await
     }
+}
+
+/// Whether the password has changed since `stored`. A lagging replica may report an earlier change.
+fn has_newer_password(stored: &Entry, found: &Entry) -> bool {
+    // Both decimal numbers and generalized times sort by length, then by text.
+    let is_earlier = !found.password.is_empty()
+        && (found.password.len(), &found.password) < (stored.password.len(), &stored.password);
+    !stored.has_same_password(found) && !is_earlier
 }
 
 /// For how long a password counts after it was right, while the directory is down.

@@ -219,18 +219,17 @@ impl Service {
         Ok(summary)
     }
 
-    /// Takes over one person before the next renewal.
-    pub(super) async fn welcome(
+    /// Creates or updates one account without waiting for the next sync.
+    pub(super) async fn sync_user(
         &self,
         caller: &Caller,
+        text: AuditText,
         found: person::Found,
     ) -> Result<(), ServiceError> {
-        let name = found.person.username.clone();
         let mut person = found.person;
         self.map_vcard(&mut person, found.vcard).await?;
         let (people, adopts) = (vec![person], false);
         let renew = User::Renew(Renewal { people, adopts });
-        let text = AuditText::new(format!("{name} came from the directory"));
         self.act(caller, text, Command::Users(renew)).await
     }
 }

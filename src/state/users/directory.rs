@@ -72,7 +72,8 @@ impl Entry {
         }
     }
 
-    fn has_same_password(&self, found: &Self) -> bool {
+    /// Whether `found` shows no password change since this entry was stored.
+    pub fn has_same_password(&self, found: &Self) -> bool {
         let fingerprints = self.password_fingerprint.zip(found.password_fingerprint);
         (found.password.is_empty() || self.password == found.password)
             && fingerprints.is_none_or(|(own, other)| own == other)
