@@ -155,6 +155,21 @@ def test_an_import_stops_without_the_directory_and_the_next_one_completes(slapd,
     assert archive(trusting, "bob", "secret") == ["old times"]
 
 
+def test_a_bind_password_that_is_set_in_hearth_needs_no_decision(slapd, trusting, tmp_path):
+    properties = {**LDAP, **slapd.settings(OPEN)}
+    password = properties.pop("ldap.adminPassword")
+    dump = write_dump(tmp_path, properties)
+    status, out, error = hearth(dump, url=trusting.url)
+    assert status == 1 and "ldap.adminPassword" in out and "add --yes" in error, out + error
+    set_property(trusting, "ldap.adminPassword", password)
+    (tmp_path / "other").mkdir()
+    other = write_dump(tmp_path / "other", {**properties, "xmpp.auth.anonymous": "true"})
+    status, out, error = hearth(other, url=trusting.url)
+    assert status == 1 and "xmpp.auth.anonymous" in out and "ldap.adminPassword" not in out, out + error
+    run(trusting, dump)
+    assert can_log_in(trusting, "ann", "secret")
+
+
 def test_only_stored_messages_are_counted_and_a_run_that_stored_none_is_repeated(empty, tmp_path):
     properties = {"provider.user.className": "org.jivesoftware.openfire.user.JDBCUserProvider"}
     past = [message("ann", "bob", f"number {n}") for n in range(300)] + [message("gone", "left", "for nobody")]

@@ -17,10 +17,11 @@ use super::output::Output;
 use super::place::Place;
 use super::progress::{Progress, Ticker};
 use super::request::{path, question};
-use super::verb::{Target, post};
+use super::verb::{Target, get, post};
 use super::{Failure, prompt, say};
 
 pub const TAKE: Target = post("/import").own();
+const PROPERTY: Target = get("/system/properties/{propertyKey}");
 /// The media type of a line of JSON for each thing.
 const LINES: &str = "application/x-ndjson";
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -70,10 +71,12 @@ pub struct Import {
 
 impl Import {
     pub fn run(self) -> Result<(), Failure> {
-        let dump = Dump::read(&self.dump, self.options()?, &self.shown("reading"))?;
+        let mut dump = Dump::read(&self.dump, self.options()?, &self.shown("reading"))?;
         if !self.check {
+            let client = self.place.client()?;
+            dump.report.apply_remedies(|key| property(&client, key));
             self.confirm(&dump.report)?;
-            let done = self.deliver(dump)?;
+            let done = self.deliver(&client, dump)?;
             self.show_done(&done)?;
             return match done.kinds.values().any(|tally| tally.refused > 0) {
                 true => Err("not everything could come over; all the rest has".into()),
@@ -82,7 +85,7 @@ impl Import {
         }
         let is_undecided = dump.report.is_undecided();
         if self.against_cluster {
-            let done = self.deliver(dump)?;
+            let done = self.deliver(&self.place.client()?, dump)?;
             self.show_done(&done)?;
             return match done.kinds.values().any(|tally| tally.is_changed()) {
                 true => Err("the dump and the cluster differ".into()),
@@ -134,8 +137,7 @@ impl Import {
         }
     }
 
-    fn deliver(&self, dump: Dump) -> Result<Done, Failure> {
-        let client = self.place.client()?;
+    fn deliver(&self, client: &Client, dump: Dump) -> Result<Done, Failure> {
         let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
         let (source, id) = (
             name.to_string_lossy().into_owned(),
@@ -145,7 +147,7 @@ impl Import {
         let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
         let mut send = |batch: Batch| {
             ticker.show(|| batch.progress(total))?;
-            let done = send(&client, &query, &batch).map_err(Problem::Taker)?;
+            let done = send(client, &query, &batch).map_err(Problem::Taker)?;
             if let Some(oldest) = oldest.take() {
                 warn(oldest, done.archive_days);
             }
@@ -182,6 +184,14 @@ fn warn(oldest: Timestamp, days: u32) {
             "hearth: the archive keeps messages for {days} days, and some are older: to keep them, stop this, set archive_days for all nodes, and import again"
         );
     }
+}
+
+/// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
+fn property(client: &Client, key: &str) -> Option<String> {
+    let path = path(PROPERTY, |_| Some(key.to_owned())).ok()?;
+    let answer = client.ask(&question(PROPERTY, &path).ok()?).ok()?;
+    let property: serde_json::Value = answer.json().ok()?;
+    property.get("value")?.as_str().map(str::to_owned)
 }
 
 fn send(client: &Client, query: &str, batch: &Batch) -> Result<Done, Failure> {

@@ -334,7 +334,8 @@ pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> R
     let report = report
         .await
         .map_err(|error| Fault::wrong(error.to_string()))?;
-    let report = report.map_err(|error| Fault::wrong(format!("{error}.")))?;
+    let mut report = report.map_err(|error| Fault::wrong(format!("{error}.")))?;
+    report.apply_remedies(|key| call.state.properties.value(key).map(str::to_owned));
     if call.form.has("now") && !report.is_undecided() {
         begin(call, upload)?;
         return Ok(Done::said("import", BEGUN));

@@ -103,7 +103,7 @@ impl Dump {
                 .saturating_sub(oldest.since_epoch());
             let age = age.as_secs().div_ceil(DAY.as_secs());
             let why = format!(
-                "leave the archive, unless archive_days in hearth.toml is raised before the import: the oldest needs {age}, and 0 keeps all"
+                "are kept only if archive_days in hearth.toml ({days} by default) covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
             );
             report.lose(format!("messages older than {days} days"), why);
         }

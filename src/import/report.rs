@@ -26,6 +26,12 @@ impl Notes {
         }
     }
 
+    fn remove(&mut self, why: &str) {
+        self.all.retain(|(other, _)| other != why);
+        let reasons = self.all.iter().map(|(why, _)| why.clone());
+        self.places = reasons.zip(0..).collect();
+    }
+
     fn to_json(&self) -> Value {
         let note = |(why, what): &(String, BTreeSet<String>)| json!({ "what": what, "why": why });
         self.all.iter().map(note).collect()
@@ -38,6 +44,13 @@ impl Notes {
             more: self.all.len().saturating_sub(SHOWN),
         }
     }
+}
+
+/// A property of the target cluster that makes a decision unnecessary.
+#[derive(Clone, Copy, Debug)]
+pub struct Remedy {
+    pub key: &'static str,
+    pub accepts: fn(&str) -> bool,
 }
 
 /// A part of the report for people.
@@ -99,6 +112,8 @@ pub struct Report {
     pub passwords: Passwords,
     lost: Notes,
     decisions: Notes,
+    /// By the reason of the decision.
+    remedies: Vec<(&'static str, Remedy)>,
     /// Whether it is about something that nobody wants to import.
     is_silent: bool,
 }
@@ -136,6 +151,23 @@ impl Report {
     pub fn decide(&mut self, what: impl Into<String>, why: impl Into<String>) {
         if !self.is_silent {
             self.decisions.add(what.into(), why.into());
+        }
+    }
+
+    /// Like [`Report::decide`], for a decision that [`Report::apply_remedies`] can clear.
+    pub fn decide_unless(&mut self, remedy: Remedy, what: &str, why: &'static str) {
+        if !self.is_silent {
+            self.decide(what, why);
+            self.remedies.push((why, remedy));
+        }
+    }
+
+    /// Clears the decisions that the properties of the target cluster have already settled.
+    pub fn apply_remedies(&mut self, property: impl Fn(&str) -> Option<String>) {
+        for (why, remedy) in &self.remedies {
+            if property(remedy.key).is_some_and(|value| (remedy.accepts)(value.trim())) {
+                self.decisions.remove(why);
+            }
         }
     }
 

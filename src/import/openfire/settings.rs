@@ -2,11 +2,12 @@
 
 use super::Openfire;
 use crate::actions::import::line::{Directory, Line, Property};
-use crate::actions::properties::{LDAP_GROUP_NAME, LDAP_VCARD};
+use crate::actions::properties::{LDAP_ADMIN_PASSWORD, LDAP_GROUP_NAME, LDAP_VCARD};
 use crate::base::jid::{BareJid, Domain};
 use crate::base::userref::user_reference;
 use crate::import::Part;
 use crate::import::passwords::Opener;
+use crate::import::report::Remedy;
 use crate::import::row::Row;
 use crate::state::properties::{ADMIN_GROUP, ADMINS, KEY_MAX, VALUE_MAX};
 
@@ -157,10 +158,14 @@ impl Openfire {
             });
         }
         let mut set = directory.settings.iter();
-        if !set.any(|property| property.key == "ldap.adminPassword") {
-            let why = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import";
+        if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
+            let why = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
+            let remedy = Remedy {
+                key: LDAP_ADMIN_PASSWORD.key,
+                accepts: |password| !password.is_empty(),
+            };
             self.report
-                .decide("ldap.adminPassword of the LDAP directory", why);
+                .decide_unless(remedy, "ldap.adminPassword of the LDAP directory", why);
         }
         self.first.insert(0, Line::Directory(directory));
         // The people of that group are known there alone.

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use super::Openfire;
 use crate::actions::import::line::{Line, Property};
 use crate::actions::properties::{ALL, PASSWORD_CHANGE, REGISTRATION};
+use crate::import::report::Remedy;
 
 /// The values of a setting that make a difference.
 #[derive(Clone, Copy)]
@@ -226,11 +227,15 @@ impl Openfire {
         let hosts = self.property("ldap.host").unwrap_or_default();
         let mut hosts = hosts.split([',', ' ']).filter(|host| !host.is_empty());
         if !is_plain {
-            let why = "Hearth verifies the LDAP server's certificate: for a private CA, set ca in the [directory] section of hearth.toml before the import";
+            let why = "Hearth verifies the LDAP server's certificate: if a private CA issued it, ca in the [directory] section of hearth.toml must name that CA";
             self.report.lose("TLS to the directory", why);
         } else if !hosts.all(is_loopback) {
-            let why = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import";
-            self.report.decide("ldap.sslEnabled", why);
+            let why = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import (--check does not see it there)";
+            let remedy = Remedy {
+                key: "ldap.startTlsEnabled",
+                accepts: |value| value.eq_ignore_ascii_case("true"),
+            };
+            self.report.decide_unless(remedy, "ldap.sslEnabled", why);
         }
     }
 }
