@@ -61,7 +61,7 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
 
 fn people(call: &Call) -> Markup {
     let domain = call.service().domain();
-    let admins = call.state.properties.admins(domain);
+    let admins = call.state.properties.distinct_admins(domain);
     let admins = admins.map(|jid| (jid.to_string(), jid.local_user(domain), "everything".into()));
     let assistants = call.state.users.assistants();
     let assistants = assistants.map(|(name, rights)| {

@@ -21,7 +21,7 @@ pub async fn list(call: Call) -> Result<Answer> {
         administrator,
         grant: Grant::from(rights),
     };
-    let administrators = state.properties.admins(domain).map(|jid| {
+    let administrators = state.properties.distinct_admins(domain).map(|jid| {
         let user = jid.local_user(domain);
         let name = user.map_or_else(|| jid.to_string(), |user| user.to_string());
         of(name, true, &Rights::default())

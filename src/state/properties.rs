@@ -173,6 +173,13 @@ impl Properties {
         self.appointed(domain).chain(self.group.iter().cloned())
     }
 
+    /// [`Properties::admins`] for display: a user who is both listed and in the group appears once.
+    pub fn distinct_admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+        let mut seen = std::collections::BTreeSet::new();
+        self.admins(domain)
+            .filter(move |jid| seen.insert(jid.clone()))
+    }
+
     /// Whether somebody of this server is one of [`Properties::admins`]. Every request asks, so names
     /// that are written as they are stored are not parsed.
     pub fn is_admin(&self, jid: &BareJid) -> bool {

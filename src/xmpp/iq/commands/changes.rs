@@ -135,7 +135,7 @@ impl Request<'_> {
     pub(super) fn admins(&self) -> Vec<String> {
         let service = self.session.service();
         let state = service.local();
-        let admins = state.properties.admins(service.domain());
+        let admins = state.properties.distinct_admins(service.domain());
         admins.map(|admin| admin.to_string()).collect()
     }
 
