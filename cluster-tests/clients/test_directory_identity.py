@@ -194,6 +194,27 @@ def test_a_sync_notices_a_new_password_hash(slapd, node):
     assert not has_token(node, phone)
 
 
+def test_a_sync_keeps_what_a_login_with_the_new_password_hash_opened(slapd, node):
+    slapd.modify(OPEN, change(dn("ann"), userPassword=salted("old")))
+    renew(node)
+    before, after = Device("ann"), Device("ann")
+    before.by_password(node, "old")
+    slapd.modify(OPEN, change(dn("ann"), userPassword=salted("new")))
+    after.by_password(node, "new")
+    assert renew(node)["changed"] == 0
+    assert has_token(node, after) and not has_token(node, before)
+
+
+def test_the_check_counts_users_whose_password_changes_a_sync_cannot_detect(slapd, node):
+    def hash_passwords_and_check(names):
+        slapd.modify(OPEN, "\n".join(change(dn(name), userPassword=salted("secret")) for name in names))
+        steps = node.api("POST", "/directory/check", own=True).json()["steps"]
+        return next(step["says"] for step in steps if step["step"] == "people")
+
+    assert "1 of 5 entries, such as ann, have no pwdChangedTime" in hash_passwords_and_check(USERS[1:])
+    assert "pwdChangedTime" not in hash_passwords_and_check(["ann"])
+
+
 @pytest.mark.parametrize("code", [51, 52, None], ids=["busy", "unavailable", "silent"])
 @pytest.mark.parametrize("operation", ["login", "sync"])
 def test_a_failing_server_is_skipped(slapd, node, code, operation):

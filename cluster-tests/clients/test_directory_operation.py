@@ -1,16 +1,18 @@
 """One node and its directory: several bases, administrators, what others hear of it, and a server that is slow or not to be trusted."""
 
 import concurrent.futures
+import re
 import signal
 
 import pytest
 import requests
 
 import slapd as directory
-from conftest import PATIENCE, Node, create_user, on_day
+from conftest import PATIENCE, SECRET, Node, create_user, eventually, on_day
 from device import Device
 from slapd import ACTIVE, OPEN, entry
 from test_directory import change, company, dn_of, gets_in, person, renew, use, worker
+from xmpp_client import Raw
 
 
 @pytest.fixture
@@ -53,6 +55,62 @@ def test_a_group_of_the_directory_has_the_administrators(slapd, node):
     slapd.modify(ACTIVE, change(f"cn=Chiefs,{ACTIVE}", member=dn_of("bob")))
     renew(node)
     assert (status("ann"), status("bob")) == (401, 200)
+
+
+def test_an_administrator_who_is_listed_and_in_the_group_appears_once(slapd, node):
+    assert node.api("PUT", "/users/ann/rights", own=True, json={"administrator": True}).ok
+    slapd.modify(ACTIVE, entry(f"cn=Chiefs,{ACTIVE}", objectClass="group", cn="Chiefs", member=[dn_of("ann"), dn_of("bob")]))
+    use(node, {"provider.group.groupBasedAdminProvider.groupName": "Chiefs"})
+    renew(node)
+    rights = node.api("GET", "/rights", own=True).json()["rights"]
+    assert sorted(user["username"] for user in rights) == ["admin", "ann", "bob"]
+
+
+def wait_for_background_sync(node):
+    """The first one follows the settings within seconds. The next one is minutes away."""
+
+    def is_done():
+        page = requests.get(f"{node.url}/metrics", headers={"Authorization": SECRET}, timeout=PATIENCE).text
+        return re.search(r'^hearth_directory_renewals_total\{result="success"\} [1-9]', page, re.MULTILINE)
+
+    eventually(is_done, "the background sync")
+
+
+def session(node, user, password, resource):
+    client = Raw(node, "tls")
+    assert "<success" in client.plain(user, password)
+    client.bind(resource)
+    return client
+
+
+def test_a_sync_keeps_the_session_and_cached_credentials_of_a_new_password(slapd, node):
+    wait_for_background_sync(node)
+    old = session(node, "ann", "pass of ann", "old")
+    slapd.modify(ACTIVE, change(dn_of("ann"), userPassword="new", pwdLastSet=2))
+    new = session(node, "ann", "new", "new")
+    assert "not-authorized" in old.rest()
+    assert renew(node)["changed"] == 0
+    new.send("<iq type='get' id='alive'><query xmlns='jabber:iq:roster'/></iq>")
+    new.expect("iq", id="alive")
+    slapd.halt()
+    assert gets_in(node, "ann", "new") and not gets_in(node, "ann")
+
+
+def test_a_sync_ends_a_session_opened_with_the_old_password_after_a_change(slapd, node):
+    wait_for_background_sync(node)
+    assert gets_in(node, "ann")
+    # Active Directory accepts the old password for a while.
+    slapd.modify(ACTIVE, change(dn_of("ann"), pwdLastSet=2))
+    late = session(node, "ann", "pass of ann", "late")
+    renew(node)
+    assert "not-authorized" in late.rest()
+
+
+def test_a_login_with_a_new_password_does_not_reopen_the_account_of_a_leaver(slapd, node):
+    use(node, {"ldap.searchFilter": "(!(uid=ann))"})
+    renew(node, confirm="true")
+    slapd.modify(ACTIVE, change(dn_of("ann"), userPassword="new", pwdLastSet=2))
+    assert not gets_in(node, "ann", "new") and gets_in(node, "bob")
 
 
 def test_the_feed_and_the_audit_log_say_who_came_changed_and_left(slapd, node):

@@ -221,7 +221,8 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     let (mut names, mut count) = (Vec::new(), 0_usize);
     let (mut unusable, mut first_reason) = (0_usize, None);
     let (mut has_names, mut has_mail) = (false, false);
-    let (mut warnings, mut shows_password_changes) = (Warnings::default(), false);
+    let mut warnings = Warnings::default();
+    let (mut undetectable, mut first_undetectable) = (0_usize, None);
     for base in &settings.bases {
         let looked = async {
             let mut results = connection
@@ -232,7 +233,10 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
                 match person::read(settings, &entry, Timestamp::now()) {
                     Ok(found) => {
                         warnings.add_user(&found);
-                        shows_password_changes |= found.person.entry.shows_password_changes();
+                        if !found.person.entry.shows_password_changes() {
+                            undetectable += 1;
+                            first_undetectable.get_or_insert_with(|| found.person.username.clone());
+                        }
                         has_names |= found.person.name.is_some();
                         has_mail |= found.person.email.is_some();
                         if names.len() < NAMED_MAX {
@@ -272,6 +276,11 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
         says.push_str("; ");
         says.push_str(&warning);
     }
+    if let Some(first) = first_undetectable {
+        says.push_str(&format!(
+            "; {undetectable} of {count} entries, such as {first}, have no pwdChangedTime, pwdLastSet or salted hash in userPassword that can be read, so a password change revokes their sessions and tokens only at the first login with the new password, and using a token does not extend it: enable the ppolicy overlay"
+        ));
+    }
     let has_domains = names.iter().any(|name| name.contains("\\40"));
     let has_spaces = names.iter().all(|name| name.contains("\\20"));
     for (is_odd, hint) in [
@@ -282,10 +291,6 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
         (
             has_domains,
             "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
-        ),
-        (
-            !shows_password_changes,
-            "; no entry has pwdChangedTime or pwdLastSet, so a password change revokes sessions and tokens only at the first login with the new password, and using a token does not extend it: enable the ppolicy overlay",
         ),
         (!has_names, "; nobody has a full name: check ldap.nameField"),
         (
