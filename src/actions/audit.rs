@@ -104,6 +104,31 @@ impl Service {
         checked.map_err(ServiceError::internal)
     }
 
+    /// Applies the entries from number `from` on to a value, oldest first.
+    pub(super) async fn fold_audit<T: Send + 'static>(
+        &self,
+        state: &State,
+        from: u64,
+        mut value: T,
+        apply: fn(&mut T, &Entry),
+    ) -> Result<T, ServiceError> {
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let (_kept, mut ids) = self.keep_entries(state);
+        ids.start = ids.start.max(from).min(ids.end);
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let fold = move || {
+            let read = each_entry(ledger.as_ref(), ids, |entry| {
+                apply(&mut value, entry);
+                Ok(())
+            });
+            read.map(|()| value)
+        };
+        let folded = tokio::task::spawn_blocking(fold).await;
+        folded
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+
     /// The numbers of the entries that a reader finds. None is deleted while the guard lives.
     fn keep_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
         let kept = self.parts.backups.keep();
@@ -153,7 +178,7 @@ fn mentions(text: &str, name: &str) -> bool {
 /// The log cannot be read, or that of `show`.
 pub fn each_about(
     ledger: &dyn LedgerReader,
-    mut ids: Range<u64>,
+    ids: Range<u64>,
     username: &str,
     mut show: impl FnMut(&Entry) -> io::Result<()>,
 ) -> io::Result<()> {
@@ -162,6 +187,19 @@ pub fn each_about(
         about: username.to_owned(),
         ..Search::default()
     };
+    each_entry(ledger, ids, |entry| {
+        match is_by(entry) || about.fits(entry) {
+            true => show(entry),
+            false => Ok(()),
+        }
+    })
+}
+
+fn each_entry(
+    ledger: &dyn LedgerReader,
+    mut ids: Range<u64>,
+    mut visit: impl FnMut(&Entry) -> io::Result<()>,
+) -> io::Result<()> {
     loop {
         let found = ledger.range(Space::Audit, ids.clone(), Order::Ascending, CHUNK)?;
         let Some((last, _)) = found.last() else {
@@ -169,10 +207,7 @@ pub fn each_about(
         };
         ids.start = last + 1;
         for (id, stored) in found {
-            let entry = decode(id, &stored).map_err(io::Error::other)?;
-            if is_by(&entry) || about.fits(&entry) {
-                show(&entry)?;
-            }
+            visit(&decode(id, &stored).map_err(io::Error::other)?)?;
         }
     }
 }

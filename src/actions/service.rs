@@ -23,6 +23,7 @@ use super::directory::Directory;
 use super::failed_logins::FailedLogins;
 use super::files::Uploads;
 use super::health::Health;
+use super::import::History;
 use super::key_usage::UsedKeys;
 use super::pages::SortCache;
 use super::{AuditText, Caller, Condition, Hasher, Key, ServiceError};
@@ -61,6 +62,7 @@ pub struct Service {
     pub health: Health,
     pub feed: Feed,
     pub sort_cache: SortCache,
+    pub(super) import_history: tokio::sync::Mutex<Arc<History>>,
 }
 
 impl Service {
@@ -78,6 +80,7 @@ impl Service {
             health: Health::default(),
             feed: Feed::default(),
             sort_cache: SortCache::default(),
+            import_history: tokio::sync::Mutex::default(),
             parts,
         })
     }

@@ -36,6 +36,12 @@ pub const MUC_CREATORS: &str = "xmpp.muc.create.jid";
 pub const MUC_SYSADMINS: &str = "xmpp.muc.sysadmin.jid";
 pub const PUBSUB_CREATORS: &str = "xmpp.pubsub.create.jid";
 pub const PUBSUB_SYSADMINS: &str = "xmpp.pubsub.sysadmin.jid";
+pub const JID_LISTS: [&str; 4] = [
+    MUC_CREATORS,
+    MUC_SYSADMINS,
+    PUBSUB_CREATORS,
+    PUBSUB_SYSADMINS,
+];
 
 /// Openfire's property for the secret from which the salts of accounts are made that do not exist.
 /// Here it seeds the [key of the cluster](Properties::cluster_key).

@@ -6,8 +6,8 @@ use crate::state::groups::{Command as Groups, Definition, Sharing};
 use crate::state::lockouts::Command as Lockouts;
 use crate::state::users::{Changes, Command as Users};
 
+use super::holders::skipped;
 use super::line::{Account, AccountExtras, Directory, GroupSharing, Property};
-use super::room_groups::NO_SUCH_GROUP;
 use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
 use crate::actions::properties::LDAP_HOST;
 use crate::actions::{Invalid, groups};
@@ -26,6 +26,7 @@ impl Run<'_> {
     pub(super) async fn directory(
         &mut self,
         all: impl Iterator<Item = Directory>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
         let mut fates = Vec::new();
         let mut valid = Vec::new();
@@ -43,7 +44,7 @@ impl Run<'_> {
         let is_host = |setting: &Property| setting.key == LDAP_HOST.key;
         let (host, others): (Vec<_>, Vec<_>) = valid.into_iter().partition(is_host);
         for settings in [others, host] {
-            for (key, fate) in self.properties(settings.into_iter()).await? {
+            for (key, fate) in self.properties(settings.into_iter(), done).await? {
                 if let Fate::Refused(why) = &fate {
                     return Err(stopped(&format!("{key}: {why}")));
                 }
@@ -88,8 +89,9 @@ impl Run<'_> {
         };
         let (username, new) = check::account(account, Timestamp(0))?;
         let name = username.to_string();
+        // Only a dry run gets here without the account.
         let Some(old) = self.state.users.get(&username) else {
-            return Ok((name, self.missing("account"), Vec::new()));
+            return Ok((name, Fate::New, Vec::new()));
         };
         let mut fate = match new.properties.is_empty() || old.properties == new.properties {
             true => Fate::Same,
@@ -132,18 +134,15 @@ impl Run<'_> {
             return (name, Fate::Refused(why.to_string()), Vec::new());
         }
         let Some(old) = self.state.groups.get(&name) else {
-            return (name, self.missing("group"), Vec::new());
+            return (name, Fate::New, Vec::new());
         };
-        let mut skipped = Vec::new();
+        let mut left_out = Vec::new();
         sharing.with_groups.retain(|other| {
-            let exists = self.state.groups.contains(other);
-            if !exists {
-                let why = Some(NO_SUCH_GROUP.to_owned());
-                skipped.push((format!("{name} shared with {other}"), Fate::Skipped(why)));
-            }
-            exists
+            let why = self.why_skip_group(other);
+            left_out.extend(why.map(|why| skipped(format!("{name} shared with {other}"), why)));
+            why.is_none()
         });
-        done.add("group audiences", skipped);
+        done.add("group audiences", left_out);
         let is_same = old.shared == shared && old.sharing == sharing;
         let with_all_groups = Sharing {
             with_groups: sharing.with_groups.clone(),
@@ -170,13 +169,5 @@ impl Run<'_> {
             definition,
         };
         (name, fate, vec![Command::Groups(update)])
-    }
-
-    /// The outcome for an account or group that does not exist. A dry run has not synchronized.
-    fn missing(&self, what: &str) -> Fate {
-        match self.caller.is_trying() {
-            true => Fate::New,
-            false => Fate::Refused(format!("there is no such {what} here or in the directory")),
-        }
     }
 }

@@ -3,16 +3,22 @@
 //! Messages have no names to compare. The state knows them by their position in the import, so a
 //! client has to send them in order and without gaps.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use crate::state::messages::{ArchiveOwner, Command as Messages, Restoration, Restored, room_mark};
 use crate::state::{Command, Mark, Reply};
 
+use super::holders::{REASSIGNED, skipped};
 use super::line::Message;
 use super::{Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 use crate::actions::archive::Expected;
 use crate::base::clock::Timestamp;
+
+fn describe(Restored { at, message, .. }: &Restored) -> String {
+    format!("{} to {} at {}", message.from, message.to, at.to_stamp())
+}
 
 impl Run<'_> {
     pub(super) async fn messages(&mut self, all: Vec<Message>) -> Result<Fates, ServiceError> {
@@ -37,12 +43,45 @@ impl Run<'_> {
         }
     }
 
-    async fn store_messages(&self, restoration: Restoration) -> Result<Fates, ServiceError> {
+    /// The parties to a message whose names have changed hands.
+    fn reassigned(&self, message: &Restored) -> Vec<ArchiveOwner> {
+        let mut owners = message.owners(self.service.domain());
+        owners
+            .retain(|owner| matches!(owner, ArchiveOwner::User(name) if self.is_reassigned(name)));
+        owners
+    }
+
+    /// Keeps messages from the next holder of a name, and returns their positions. Positions must have
+    /// no gaps, so such a message stays in the command as one that no archive keeps.
+    fn withhold(&self, restoration: &mut Restoration) -> HashSet<u64> {
+        let archive = &self.state.messages;
+        let known = archive.resume_position(&self.import.id, self.state.nodes.format());
+        let mut withheld = HashSet::new();
+        for (position, restored) in
+            (restoration.before..self.import.before).zip(&mut restoration.messages)
+        {
+            let is_pending = |owner: &ArchiveOwner| {
+                position >= known || archive.skipped.contains(owner, position)
+            };
+            if self.reassigned(restored).iter().any(is_pending) {
+                restored.message.handling.is_transient = true;
+                restored.waits = false;
+                withheld.insert(position);
+            }
+        }
+        withheld
+    }
+
+    async fn store_messages(&self, mut restoration: Restoration) -> Result<Fates, ServiceError> {
+        let withheld = self.withhold(&mut restoration);
         let (archive, format) = (&self.state.messages, self.state.nodes.format());
         let exists = |owner: &ArchiveOwner| self.mark_of(owner).is_some();
         let plan = archive.plan_restore(&restoration, self.service.domain(), format, exists)?;
         let planned = restoration.messages.iter().zip(&plan.owners);
         let fate = |(position, (message, new)): (u64, (&Restored, &Vec<ArchiveOwner>))| {
+            if withheld.contains(&position) {
+                return skipped(describe(message), REASSIGNED);
+            }
             let fate = if !new.is_empty() {
                 Fate::New
             } else if position < plan.known && !self.marks(message, position, false).is_empty() {
@@ -75,6 +114,10 @@ impl Run<'_> {
         let (mut fates, mut expected, mut unverified) = (Vec::new(), Vec::new(), Vec::new());
         let positions = restoration.before..self.import.before;
         for (position, restored) in positions.zip(restoration.messages) {
+            if !self.reassigned(&restored).is_empty() {
+                fates.push(skipped(describe(&restored), REASSIGNED));
+                continue;
+            }
             // A dry run has not created the accounts and rooms, so it cannot tell what it would skip.
             if position >= known || !self.marks(&restored, position, true).is_empty() {
                 fates.push((String::new(), Fate::New));
@@ -85,8 +128,8 @@ impl Run<'_> {
                 fates.push((String::new(), Fate::Skipped(None)));
                 continue;
             }
+            let name = describe(&restored);
             let Restored { at, message, .. } = restored;
-            let name = format!("{} to {} at {}", message.from, message.to, at.to_stamp());
             let if_absent = match at < cutoff {
                 true => Fate::Expired,
                 false => Fate::Different,

@@ -7,13 +7,16 @@
 
 pub mod check;
 mod directory;
+mod history;
+mod holders;
 pub mod line;
 mod messages;
 mod nodes;
 mod people;
 mod places;
 mod privacy;
-mod room_groups;
+mod properties;
+mod room_affiliations;
 mod tally;
 
 use std::sync::Arc;
@@ -25,6 +28,7 @@ use crate::state::{Authority, Command, Refusal, Reply, State};
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
+pub(super) use history::History;
 use line::{Beginning, Ending, Line};
 pub use tally::{Done, Fate, Tally};
 
@@ -51,6 +55,7 @@ struct Run<'r> {
     caller: &'r Caller,
     import: &'r mut Import,
     state: Arc<State>,
+    history: Arc<History>,
 }
 
 /// What became of things, by their names.
@@ -108,7 +113,7 @@ impl Service {
         &self,
         caller: &Caller,
         import: &mut Import,
-        lines: Vec<Line>,
+        mut lines: Vec<Line>,
         done: &mut Done,
     ) -> Result<(), ServiceError> {
         let Some(first) = lines.first() else {
@@ -127,28 +132,34 @@ impl Service {
         if let Line::End(ending) = first {
             return self.end(caller, import, ending).await;
         }
+        let history = self.import_history(&state).await?;
         let mut run = Run {
             service: self,
             caller,
             import,
             state,
+            history,
+        };
+        done.add(kind, run.skip_without_holder(&mut lines));
+        let Some(first) = lines.first() else {
+            return Ok(());
         };
         let fates = match first {
             Line::User(_) => run.users(only!(lines, User)).await?,
             Line::Vcard(_) => run.vcards(only!(lines, Vcard)).await?,
             Line::Private(_) => run.private(only!(lines, Private)).await?,
             Line::Blocks(_) => run.blocks(only!(lines, Blocks)).await?,
-            Line::Node(_) => run.nodes(only!(lines, Node)).await?,
+            Line::Node(_) => run.nodes(only!(lines, Node), done).await?,
             Line::Seen(_) => run.seen(only!(lines, Seen)).await?,
-            Line::Roster(_) => run.rosters(only!(lines, Roster)).await?,
-            Line::Group(_) => run.groups(only!(lines, Group)).await?,
+            Line::Roster(_) => run.rosters(only!(lines, Roster), done).await?,
+            Line::Group(_) => run.groups(only!(lines, Group), done).await?,
             Line::Service(_) => run.services(only!(lines, Service)).await?,
             Line::Room(_) => run.rooms(only!(lines, Room), done).await?,
             Line::RoomVcard(_) => run.room_vcards(only!(lines, RoomVcard)).await?,
             Line::Retired(_) => run.retired(only!(lines, Retired)).await?,
-            Line::Property(_) => run.properties(only!(lines, Property)).await?,
+            Line::Property(_) => run.properties(only!(lines, Property), done).await?,
             Line::Message(_) => run.messages(only!(lines, Message).collect()).await?,
-            Line::Directory(_) => run.directory(only!(lines, Directory)).await?,
+            Line::Directory(_) => run.directory(only!(lines, Directory), done).await?,
             Line::AccountExtras(_) => run.account_extras(only!(lines, AccountExtras)).await?,
             Line::GroupSharing(_) => run.group_sharing(only!(lines, GroupSharing), done).await?,
             Line::Begin(_) | Line::End(_) => Vec::new(),
@@ -174,7 +185,7 @@ impl Service {
             let why = "the archive has other messages already, and takes no older ones: leave out the parts messages and history";
             return Err(Invalid::Import(why.into()).into());
         }
-        let summary = format!("began to import {}", beginning.source);
+        let summary = format!("{}{}", history::BEGAN, beginning.source);
         let text = AuditText::with(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
         self.act(caller, text, begin).await?;
@@ -198,7 +209,7 @@ impl Service {
         import: &Import,
         ending: &Ending,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with("ended an import", ending.about.clone());
+        let text = AuditText::with(history::ENDED, ending.about.clone());
         let end = Command::Audit(Audit::EndImport(import.id));
         self.act(caller, text, end).await
     }

@@ -7,11 +7,13 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::state::Command;
 use crate::state::pubsub::{
-    Command as PubSub, Config, Host, Node as Stored, Restoration, Restored, Setting,
+    Affiliation, AffiliationChanges, Command as PubSub, Config, Host, Node as Stored, Restoration,
+    Restored, Setting,
 };
 
+use super::holders::skipped;
 use super::line::Node;
-use super::{Fate, Fates, Plan, Run, ServiceError, check};
+use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
 
 /// Payloads by the ids of their items.
 type Payloads = HashMap<Arc<str>, Arc<str>>;
@@ -21,6 +23,7 @@ impl Run<'_> {
     pub(super) async fn nodes(
         &mut self,
         all: impl Iterator<Item = Box<Node>>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
         let now = Timestamp::now();
         let mut plans = Vec::new();
@@ -32,11 +35,65 @@ impl Run<'_> {
             let host = user.map_or(Host::Service, Host::Account);
             let limits = self.service.pubsub_limits(&host);
             plans.push(match check::node(*node, limits, now) {
-                Ok(new) => self.plan_node(shown, new).await?,
+                Ok(mut new) => {
+                    done.add("node affiliations", self.skip_node_users(&shown, &mut new));
+                    let completion = self.complete_node(&new);
+                    let (name, mut fate, mut commands) = self.plan_node(shown, new).await?;
+                    if completion.is_some() && fate == Fate::Same {
+                        fate = Fate::New;
+                    }
+                    commands.extend(completion);
+                    (name, fate, commands)
+                }
                 Err(why) => (shown, Fate::Refused(why.to_string()), Vec::new()),
             });
         }
         self.carry_out(plans).await
+    }
+
+    /// Removes the users without a holder from the node, and reports their affiliations.
+    fn skip_node_users(&self, name: &str, new: &mut Restoration) -> Fates {
+        let mut fates = Vec::new();
+        new.affiliations.retain(|(jid, _)| {
+            let why = self.why_skip_jid(jid);
+            fates.extend(why.map(|why| skipped(format!("{jid} at {name}"), why)));
+            why.is_none()
+        });
+        new.subscriptions
+            .retain(|(jid, _)| self.why_skip_jid(&jid.bare).is_none());
+        for item in &mut new.items {
+            item.publisher.take_if(|jid| self.is_reassigned_jid(jid));
+        }
+        let has_owner = new.affiliations.iter().any(|(jid, affiliation)| {
+            *affiliation == Affiliation::Owner && jid.local_user(self.service.domain()).is_some()
+        });
+        if new.address.host == Host::Service && !has_owner {
+            let owner = self.fallback_owner();
+            new.affiliations
+                .extend(owner.map(|owner| (owner, Affiliation::Owner)));
+        }
+        fates
+    }
+
+    /// The command that gives a previously imported node the affiliations that were skipped.
+    fn complete_node(&self, new: &Restoration) -> Option<Command> {
+        let old = self.state.pubsub.get(&new.address)?;
+        let (host, domain) = (&new.address.host, self.service.domain());
+        let mut changes = Vec::new();
+        for (jid, affiliation) in &new.affiliations {
+            if old.affiliation(host, jid, domain).is_none()
+                && self.is_newer_than_import(jid, "nodes")
+            {
+                changes.push((jid.clone(), Some(*affiliation)));
+            }
+        }
+        (!changes.is_empty() && is_configured(old, new)).then(|| {
+            Command::PubSub(PubSub::SetAffiliations(AffiliationChanges {
+                address: new.address.clone(),
+                by: None,
+                changes,
+            }))
+        })
     }
 
     async fn plan_node(&self, name: String, mut new: Restoration) -> Result<Plan, ServiceError> {

@@ -15,8 +15,9 @@ use crate::state::sessions::{Command as Sessions, Seen};
 use crate::state::users::{Command as Users, Transfer, User};
 use crate::state::vcards::Command as Vcard;
 
+use super::holders::{REASSIGNED, skipped};
 use super::line::{self, Account, Document, Roster};
-use super::{Fate, Fates, Run, ServiceError, check};
+use super::{Done, Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 use crate::actions::pubsub::{BOOKMARK_LIST, is_on, vcard4};
 
@@ -156,9 +157,6 @@ impl Run<'_> {
         let (mut fates, mut others) = (Vec::new(), Vec::new());
         for one in all {
             let fate = match check::username(&one.username) {
-                Ok(user) if !self.caller.is_trying() && self.state.users.get(&user).is_none() => {
-                    Fate::Skipped(None)
-                }
                 Ok(user) if self.state.sessions.last_seen(&user) >= Some(one.at) => Fate::Same,
                 Ok(user) => {
                     others.push(Seen { user, at: one.at });
@@ -178,13 +176,15 @@ impl Run<'_> {
     pub(super) async fn rosters(
         &mut self,
         rosters: impl Iterator<Item = Roster>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
         let (mut fates, mut lists) = (Vec::new(), Vec::new());
         let mut places = Vec::new();
         for roster in rosters {
             let given = roster.username.clone();
             let fate = match check::roster(roster) {
-                Ok(list) => {
+                Ok(mut list) => {
+                    done.add("contacts", self.skip_reassigned_contacts(&mut list));
                     let fate = self.fate(self.compare(&list));
                     if matches!(fate, Fate::New | Fate::Replaced) {
                         places.push(fates.len());
@@ -206,6 +206,24 @@ impl Run<'_> {
             }
         }
         Ok(fates)
+    }
+
+    /// The next holder of a name must not inherit presence subscriptions.
+    fn skip_reassigned_contacts(&self, list: &mut List) -> Fates {
+        let (mut fates, owner) = (Vec::new(), &list.owner);
+        let mut keep = |jid: &BareJid| {
+            let is_reassigned = self.is_reassigned_jid(jid);
+            if is_reassigned {
+                fates.push(skipped(
+                    format!("{jid} in the roster of {owner}"),
+                    REASSIGNED,
+                ));
+            }
+            !is_reassigned
+        };
+        list.contacts.retain(|(jid, _)| keep(jid));
+        list.requests.retain(|(jid, _)| keep(jid));
+        fates
     }
 
     /// Whether a list is as it is here, if there is one.

@@ -1,36 +1,99 @@
-//! Groups, chat services, rooms and settings of another server.
+//! Groups, chat services and rooms of another server.
 
 use std::collections::HashMap;
 
 use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::groups::{Command as Groups, Definition as GroupDefinition, Group as Stored};
-use crate::state::properties::Command as Properties;
 use crate::state::rooms::{Command as Rooms, Definition, Room as StoredRoom, UserOrGroup};
 use crate::state::services::Command as Services;
 use crate::state::{Command, groups};
 
-use super::line::{ChatService, Group, Property, Room, RoomName, RoomVcard};
-use super::room_groups::AFFILIATIONS;
-use super::{Done, Fate, Fates, Run, ServiceError, check};
-use crate::actions::Invalid;
+use super::holders::{REASSIGNED, skipped};
+use super::line::{ChatService, Group, Room, RoomName, RoomVcard};
+use super::room_affiliations::AFFILIATIONS;
+use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
+use crate::base::jid::BareJid;
 
 impl Run<'_> {
     pub(super) async fn groups(
         &mut self,
         all: impl Iterator<Item = Group>,
+        done: &mut Done,
     ) -> Result<Fates, ServiceError> {
-        let plan = |group: Group| {
-            let (name, definition) = check::group(group, self.service.domain())?;
-            let old = self.state.groups.get(&name);
-            let fate = self.fate(old.map(|old| is_same_group(old, &definition)));
-            let shown = name.clone();
-            let command = match old {
-                None => Groups::Create { name, definition },
-                Some(_) => Groups::Update { name, definition },
-            };
-            Ok((shown, fate, Command::Groups(command)))
+        let mut plans = Vec::new();
+        for group in all {
+            let raw_name = group.name.clone();
+            plans.push(match check::group(group, self.service.domain()) {
+                Ok((name, mut definition)) => {
+                    self.skip_members(&name, &mut definition, done);
+                    self.plan_group(name, definition)
+                }
+                Err(why) => (raw_name, Fate::Refused(why.to_string()), Vec::new()),
+            });
+        }
+        self.carry_out(plans).await
+    }
+
+    /// Removes and reports the members without a holder, and audiences whose name has changed hands.
+    fn skip_members(&self, name: &str, group: &mut GroupDefinition, done: &mut Done) {
+        let (mut members, mut audiences) = (Vec::new(), Vec::new());
+        for list in group.admins.iter_mut().chain(&mut group.members) {
+            list.retain(|jid| {
+                let why = self.why_skip_jid(jid);
+                members.extend(why.map(|why| skipped(format!("{jid} in {name}"), why)));
+                why.is_none()
+            });
+        }
+        if let Some(sharing) = &mut group.sharing {
+            sharing.with_groups.retain(|other| {
+                let is_reassigned = self.why_skip_group(other) == Some(REASSIGNED);
+                if is_reassigned {
+                    audiences.push(skipped(format!("{name} shared with {other}"), REASSIGNED));
+                }
+                !is_reassigned
+            });
+        }
+        done.add("group members", members);
+        done.add("group audiences", audiences);
+    }
+
+    fn plan_group(&self, name: String, definition: GroupDefinition) -> Plan {
+        let shown = name.clone();
+        let Some(old) = self.state.groups.get(&name) else {
+            let create = Groups::Create { name, definition };
+            return (shown, Fate::New, vec![Command::Groups(create)]);
         };
-        self.plan(all, |group| group.name.clone(), plan).await
+        let fate = self.fate(Some(is_same_group(old, &definition)));
+        let (fate, definition) = match fate {
+            Fate::Replaced => (Fate::Replaced, Some(definition)),
+            Fate::Different => match self.complete_group(old, &definition) {
+                Some(completed) => (Fate::New, Some(completed)),
+                None => (Fate::Different, None),
+            },
+            fate => (fate, None),
+        };
+        let update = |definition| Command::Groups(Groups::Update { name, definition });
+        (shown, fate, Vec::from_iter(definition.map(update)))
+    }
+
+    /// The stored group plus the members that an earlier run skipped, if there are any.
+    fn complete_group(&self, old: &Stored, new: &GroupDefinition) -> Option<GroupDefinition> {
+        let was_skipped =
+            |jid: &&BareJid| old.role(jid).is_none() && self.is_newer_than_import(jid, "groups");
+        let completed = |role, wanted: &Option<Vec<BareJid>>| -> Vec<BareJid> {
+            let added = wanted.iter().flatten().filter(was_skipped).cloned();
+            old.with(role).cloned().chain(added).collect()
+        };
+        let admins = completed(groups::Role::Admin, &new.admins);
+        let members = completed(groups::Role::Member, &new.members);
+        let has_more = admins.len() + members.len() > old.len();
+        (has_more && old.entry.is_none()).then(|| GroupDefinition {
+            description: old.description.clone(),
+            shared: old.shared,
+            admins: Some(admins),
+            members: Some(members),
+            sharing: None,
+        })
     }
 
     /// A service that is here keeps its description.
@@ -63,13 +126,13 @@ impl Run<'_> {
             let name = shown(&room.name);
             let fate = match check::room(*room, self.service.domain()) {
                 Ok(mut definition) => {
-                    done.add(AFFILIATIONS, self.skip_missing_groups(&mut definition));
+                    done.add(AFFILIATIONS, self.skip_affiliations(&mut definition));
                     let old = self.stored_room(&definition);
                     let fate = self.fate(old.map(|old| is_same_room(old, &definition)));
                     if let (Fate::Different, Some(old)) = (&fate, old) {
-                        let commands = self.add_group_affiliations(old, &definition);
-                        if !commands.is_empty() {
-                            completions.push((name, definition, commands));
+                        let plans = self.complete_room(&name, old, &definition);
+                        if !plans.is_empty() {
+                            completions.push((name, definition, plans));
                             continue;
                         }
                     }
@@ -83,8 +146,10 @@ impl Run<'_> {
             };
             fates.push((name, fate));
         }
-        for (name, definition, commands) in completions {
-            done.add(AFFILIATIONS, self.apply_completion(&name, commands).await?);
+        for (name, definition, plans) in completions {
+            for plan in plans {
+                done.add(AFFILIATIONS, self.carry_out(vec![plan]).await?);
+            }
             self.state = self.service.read_for(self.caller).await?;
             let old = self.stored_room(&definition);
             fates.push((
@@ -144,32 +209,6 @@ impl Run<'_> {
             Ok((shown(&name), fate, retire))
         };
         self.plan(all, shown, plan).await
-    }
-
-    pub(super) async fn properties(
-        &mut self,
-        all: impl Iterator<Item = Property>,
-    ) -> Result<Fates, ServiceError> {
-        let plan = |property: Property| {
-            let Property {
-                key,
-                value,
-                replaces,
-            } = property;
-            let value = self.service.checked(&key, value);
-            let value = value.map_err(|why| Invalid::Import(why.to_string()))?;
-            let old = self.state.properties.value(&key);
-            let fate = match self.fate(old.map(|old| old == value)) {
-                Fate::Different if replaces => Fate::Replaced,
-                fate => fate,
-            };
-            let set = Properties::Set {
-                key: key.clone(),
-                value,
-            };
-            Ok((key, fate, Command::Properties(set)))
-        };
-        self.plan(all, |property| property.key.clone(), plan).await
     }
 }
 

@@ -1,19 +1,10 @@
 //! Keeps the properties that grant rights to a group pointing at that group, not at its name.
 
-use super::{
-    ADMIN_GROUP, MUC_CREATORS, MUC_SYSADMINS, PUBSUB_CREATORS, PUBSUB_SYSADMINS, Properties,
-};
+use super::{ADMIN_GROUP, JID_LISTS, Properties};
 use crate::base::groupjid;
 use crate::base::jid::{BareJid, Domain};
 use crate::base::userref::{Reference, reference};
 use crate::state::{Context, Event, Output};
-
-const JID_LISTS: [&str; 4] = [
-    MUC_CREATORS,
-    MUC_SYSADMINS,
-    PUBSUB_CREATORS,
-    PUBSUB_SYSADMINS,
-];
 
 impl Properties {
     pub(super) fn rename_group(
