@@ -130,7 +130,7 @@ impl Service {
             return Err(Invalid::Import(why.into()).into());
         }
         if let Line::End(ending) = first {
-            return self.end(caller, import, ending).await;
+            return self.end(caller, import, ending, done).await;
         }
         let history = self.import_history(&state).await?;
         let mut run = Run {
@@ -208,8 +208,11 @@ impl Service {
         caller: &Caller,
         import: &Import,
         ending: &Ending,
+        last_batch: &Done,
     ) -> Result<(), ServiceError> {
-        let text = AuditText::with(history::ENDED, ending.about.clone());
+        // The sender wrote its report before it knew the outcome of the batch that carries it.
+        let report = [ending.about.clone(), last_batch.lines()].concat();
+        let text = AuditText::with(history::ENDED, report);
         let end = Command::Audit(Audit::EndImport(import.id));
         self.act(caller, text, end).await
     }
