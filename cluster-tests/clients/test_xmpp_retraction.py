@@ -236,7 +236,7 @@ def test_more_corrections_than_fit_into_one_log_entry_are_removed(nodes):
 @pytest.mark.parametrize("version", RETRACTIONS)
 def test_a_chat_message_is_removed_from_both_archives_and_from_offline_storage(nodes, version):
     ann, bob, cid = (User(node) for node in nodes)
-    ann.message(cid.jid, body("another chat"), "a")
+    ann.message(cid.jid, body("another chat"), "a").settle()
     bob.message(ann.jid, body("another author"), "a").settle()
     # The client sends the message twice, and does not wait before it retracts.
     ann.message(bob.jid, body("hunter1"), "a").message(bob.jid, body("hunter1"), "a").message(bob.jid, body("hunter2", "a"), "b")
