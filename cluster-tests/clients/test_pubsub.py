@@ -159,7 +159,7 @@ def test_a_picture_reaches_contacts_and_old_clients_however_it_was_set(nodes):
         await amy.publish(MOOD, "1", f"<mood xmlns='{MOOD}'><happy/></mood>")
         await ben.ask("<query xmlns='jabber:iq:private'><a xmlns='b'/></query>", "set")
         assert ben.events.empty()
-        assert await refused(ben.items(MOOD, jid("amy"))) == "item-not-found"
+        assert await refused(ben.items(MOOD, jid("amy"))) == "service-unavailable"
         await amy.plugin["xep_0191"].unblock(jid("ben"))
         assert await ben.told(MOOD) == ("items", [("item", "1")])
         # The newest item also comes to whoever arrives later, once.
