@@ -41,7 +41,13 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
         }
         Command::SetSubscriptions(new) => (per_person + Cost::work(4)) * new.changes.len(),
         Command::SetAffiliations(new) => search + per_person * new.changes.len(),
-        Command::Restore(_) => Cost::bulk(size),
+        Command::Restore(new) => {
+            // The subscribers get the newest item.
+            let largest = new.items.iter().map(|item| item.payload.len()).max();
+            let subscribers = node.map_or(0, |node| node.subscribers()) + new.subscriptions.len();
+            let online = subscribers.min(state.sessions.len());
+            Cost::bulk(size) + Cost::sent(ENVELOPE + largest.unwrap_or(0), online)
+        }
         // Removing must always be possible. The limits of a node bound what it costs.
         Command::Create(_) | Command::Purge(_) | Command::Delete(_) | Command::Unsubscribe(_) => {
             Cost::default()
