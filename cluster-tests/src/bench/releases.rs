@@ -1,24 +1,30 @@
-//! Measures Hearth beside an earlier release of it, whose program `HEARTH_BEFORE` names. Both run all
-//! the time and work in turns, so that the machine is the same for both.
+//! Compares this build with the earlier release in `HEARTH_BEFORE`.
+//!
+//! The speed of a shared machine drifts by more than the 5 % that this benchmark has to resolve. So both
+//! servers run throughout and take short turns, and each figure is a [`PairedRatio`] of adjacent samples.
 
 use std::path::Path;
+use std::time::Duration;
 
-use super::load::{Load, interleave};
+use super::load::{Load, WARM_UP};
+use super::stats::PairedRatio;
 use super::table::{Table, Target};
 use super::usage::Usage;
 use super::writes::{Kind as Write, prepare, property, roster};
 use super::xmpp::{Kind, Measured, create_users, log_in, runtime, talks, unlimited, unlimited_by};
 use super::{Plan, room};
 
-/// How much of the earlier rate must be left.
-const KEPT: f64 = 0.95;
-/// Clients that log in together.
-const CLIENTS: usize = 200;
+const RATE_RATIO_MIN: f64 = 0.95;
+const CPU_RATIO_MAX: f64 = 1.05;
+const WRITE_SLICE: Duration = Duration::from_millis(200);
+const WRITE_PAIRS_PER_ROUND: usize = 10;
+const CLIENT_PAIRS_PER_ROUND: usize = 2;
+const LOGINS_PER_SAMPLE: usize = 200;
+const MESSAGES_PER_SENDER: usize = 300;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let Some(before) = std::env::var_os("HEARTH_BEFORE") else {
-        return table.note("An earlier release", "skipped: HEARTH_BEFORE names none");
+        return table.note("An earlier release", "skipped: HEARTH_BEFORE is not set");
     };
     let room = room();
     let nodes = [
@@ -27,52 +33,50 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     ];
     for node in &nodes {
         prepare(node);
-        create_users(&node.client().json(), CLIENTS);
+        create_users(&node.client().json(), LOGINS_PER_SAMPLE);
     }
     let kinds: [(&str, Write); 2] = [("property PUT", property), ("roster POST", roster)];
     for (wave, (what, make)) in (0..).zip(kinds) {
         for connections in [1, 64, 256] {
             let wave = wave * 1000 + connections as u64;
-            let loads = nodes
+            let mut loads = nodes
                 .each_ref()
                 .map(|node| Load::open(node.server(), connections, make(wave)));
-            let [now, before] = interleave(loads, plan.rounds);
+            for load in &mut loads {
+                load.run(WARM_UP);
+            }
+            let rate = |side: usize| loads[side].run(WRITE_SLICE).rate();
+            let ratio = PairedRatio::sample(plan.rounds * WRITE_PAIRS_PER_ROUND, rate);
             let what = format!("{what}, {connections} connections");
-            let ratio = now.rate / before.rate;
-            table.versus(&what, now, ("before", before), ratio, Target::AtLeast(KEPT));
+            table.paired(&what, "/s", ratio, Target::AtLeast(RATE_RATIO_MIN));
         }
     }
-    clients(plan, &nodes.each_ref().map(Measured::node), table);
+    measure_clients(plan, &nodes.each_ref().map(Measured::node), table);
 }
 
-/// Logins and messages.
-fn clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
-    let mut costs = [[0.0; 3]; 2];
-    for _ in 0..plan.rounds {
-        for (node, costs) in nodes.iter().zip(&mut costs) {
-            let [login, text, state] = runtime().block_on(async {
-                let used = Usage::of(node.pid);
-                drop(log_in(&node.server, 0..CLIENTS).await);
-                let login = (Usage::of(node.pid) - used).cpu as f64 / CLIENTS as f64;
-                let (text, _) = talks(node, Kind::Text).await;
-                let (state, _) = talks(node, Kind::ChatState).await;
-                [login, text, state]
-            });
-            costs[0] += login;
-            costs[1] += text;
-            costs[2] += state;
-        }
-    }
-    let what = ["a login", "an archived message", "a chat state"];
-    for (at, what) in what.iter().enumerate() {
-        let [now, before] = costs.map(|costs| costs[at] / plan.rounds as f64);
+fn measure_clients(plan: &Plan, nodes: &[Measured; 2], table: &mut Table) {
+    let costs = [
+        ("a login", None),
+        ("an archived message", Some(Kind::Text)),
+        ("a chat state", Some(Kind::ChatState)),
+    ];
+    for (what, kind) in costs {
+        let cpu = |side: usize| match kind {
+            Some(kind) => {
+                runtime()
+                    .block_on(talks(&nodes[side], kind, MESSAGES_PER_SENDER))
+                    .0
+            }
+            None => runtime().block_on(login_cpu_micros(&nodes[side])),
+        };
+        let ratio = PairedRatio::sample(plan.rounds * CLIENT_PAIRS_PER_ROUND, cpu);
         let what = format!("CPU time for {what}");
-        table.pair(
-            &what,
-            "µs",
-            now,
-            Some(("before", before)),
-            Target::AtMost((before / KEPT).round()),
-        );
+        table.paired(&what, " µs", ratio, Target::AtMost(CPU_RATIO_MAX));
     }
+}
+
+async fn login_cpu_micros(node: &Measured) -> f64 {
+    let before = Usage::of(node.pid);
+    drop(log_in(&node.server, 0..LOGINS_PER_SAMPLE).await);
+    (Usage::of(node.pid) - before).cpu as f64 / LOGINS_PER_SAMPLE as f64
 }

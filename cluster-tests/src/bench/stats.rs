@@ -15,6 +15,47 @@ pub struct Slice {
     pub usage: Usage,
 }
 
+impl Slice {
+    /// Requests per second.
+    pub fn rate(&self) -> f64 {
+        self.latencies.len() as f64 / self.span.as_secs_f64()
+    }
+}
+
+/// The ratio of two contenders, from pairs of samples that were taken back to back.
+#[derive(Clone, Copy, Debug)]
+pub struct PairedRatio {
+    /// The mean sample of each contender.
+    pub means: [f64; 2],
+    /// The standard error of the ratio.
+    pub error: f64,
+}
+
+impl PairedRatio {
+    /// Samples contenders 0 and 1 alternately. The order changes with each pair, which cancels drift.
+    pub fn sample(pairs: usize, mut sample: impl FnMut(usize) -> f64) -> Self {
+        let mut samples = vec![[0.0; 2]; pairs];
+        for (number, pair) in samples.iter_mut().enumerate() {
+            for side in [number % 2, 1 - number % 2] {
+                pair[side] = sample(side);
+            }
+        }
+        let count = pairs as f64;
+        let means = [0, 1].map(|side| samples.iter().map(|pair| pair[side]).sum::<f64>() / count);
+        let residual = |pair: &[f64; 2]| (pair[0] - pair[1] * means[0] / means[1]).powi(2);
+        let variance = samples.iter().map(residual).sum::<f64>() / (count - 1.0);
+        Self {
+            means,
+            error: (variance / count).sqrt() / means[1],
+        }
+    }
+
+    /// The first contender's mean over the second's.
+    pub fn ratio(&self) -> f64 {
+        self.means[0] / self.means[1]
+    }
+}
+
 /// Several slices together.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Summary {
@@ -33,10 +74,7 @@ pub struct Summary {
 impl Summary {
     /// Of these slices.
     pub fn of(slices: &[Slice]) -> Self {
-        let rates = slices
-            .iter()
-            .map(|slice| slice.latencies.len() as f64 / slice.span.as_secs_f64())
-            .collect();
+        let rates = slices.iter().map(Slice::rate).collect();
         let mut latencies: Vec<u32> = slices
             .iter()
             .flat_map(|slice| slice.latencies.iter().copied())
@@ -69,6 +107,17 @@ pub fn median(mut values: Vec<f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_paired_ratio_cancels_drift() {
+        let mut speed = 100.0;
+        let paired = PairedRatio::sample(20, |side| {
+            speed += 10.0;
+            speed * [0.9, 1.0][side]
+        });
+        assert!((paired.ratio() - 0.9).abs() < 1e-9, "{paired:?}");
+        assert!(paired.error > 0.0 && paired.error < 0.01, "{paired:?}");
+    }
 
     #[test]
     fn a_summary_is_of_medians() {

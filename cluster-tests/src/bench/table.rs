@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::stats::Summary;
+use super::stats::{PairedRatio, Summary};
 
 /// What was measured, row by row.
 #[derive(Debug, Default)]
@@ -69,6 +69,18 @@ impl Table {
             format!("{ratio:.2}"),
             target.text(""),
             target.verdict(ratio).into(),
+        ]);
+    }
+
+    /// This build and an earlier release. The margin is two standard errors.
+    pub fn paired(&mut self, what: &str, unit: &str, paired: PairedRatio, target: Target) {
+        self.row([
+            what.into(),
+            format!("{:.1}{unit}", paired.means[0]),
+            format!("before: {:.1}{unit}", paired.means[1]),
+            format!("{:.2} ± {:.2}", paired.ratio(), 2.0 * paired.error),
+            target.text(""),
+            target.verdict(paired.ratio()).into(),
         ]);
     }
 

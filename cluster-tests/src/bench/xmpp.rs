@@ -219,8 +219,8 @@ fn costs(measured: &Measured) -> Costs {
         let each = |all: u64| all as f64 / SESSIONS as f64;
         let occupant = occupants(measured, clients).await;
         let (text, state) = (
-            talks(measured, Kind::Text).await,
-            talks(measured, Kind::ChatState).await,
+            talks(measured, Kind::Text, MESSAGES).await,
+            talks(measured, Kind::ChatState, MESSAGES).await,
         );
         let mut rooms = Vec::new();
         for (people, messages) in ROOMS {
@@ -238,17 +238,17 @@ fn costs(measured: &Measured) -> Costs {
 }
 
 /// Microseconds of processor for each message, and how many there are a second.
-pub async fn talks(measured: &Measured, kind: Kind) -> (f64, f64) {
+pub async fn talks(measured: &Measured, kind: Kind, messages: usize) -> (f64, f64) {
     let clients = log_in(&measured.server, 0..2 * PAIRS).await;
     let (used, since) = (Usage::of(measured.pid), Instant::now());
-    exchange(clients, kind).await;
+    exchange(clients, kind, messages).await;
     let (used, span) = (Usage::of(measured.pid) - used, since.elapsed());
-    let count = (PAIRS * MESSAGES) as f64;
+    let count = (PAIRS * messages) as f64;
     (used.cpu as f64 / count, count / span.as_secs_f64())
 }
 
 /// Half of the clients send, the others receive, as fast as the window lets them.
-async fn exchange(clients: Vec<Client>, kind: Kind) {
+async fn exchange(clients: Vec<Client>, kind: Kind, messages: usize) {
     let since = Instant::now();
     let mut clients = clients.into_iter();
     let mut pairs = JoinSet::new();
@@ -260,7 +260,7 @@ async fn exchange(clients: Vec<Client>, kind: Kind) {
         let free = Arc::clone(&window);
         pairs.spawn(async move {
             let send = async {
-                for _ in 0..MESSAGES {
+                for _ in 0..messages {
                     window.acquire().await.expect("it stays open").forget();
                     let stanza = kind.stanza(2 * pair + 1, since);
                     sender.send(&stanza).await.expect("it is sent");
@@ -269,7 +269,7 @@ async fn exchange(clients: Vec<Client>, kind: Kind) {
             let mut incoming = receiver.incoming;
             let receive = async {
                 let mut received = 0;
-                while received < MESSAGES {
+                while received < messages {
                     let count = arrived(&mut incoming, since).await.len();
                     free.add_permits(count);
                     received += count;

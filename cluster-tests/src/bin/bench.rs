@@ -36,6 +36,7 @@ fn main() {
             "--entries" => plan.entries = number(),
             "--sessions" => plan.sessions = number(),
             "--messages" => plan.messages = number(),
+            option if option.starts_with('-') => panic!("unknown option {option}"),
             _ => plan.only.push(arg),
         }
     }
