@@ -94,7 +94,7 @@ def test_an_operator_goes_on_at_another_node_when_one_dies(browser, nodes):
         browser.wait("return document.body.innerText.includes('ann')")
         browser.click("tbody input[type=checkbox]")
         browser.click("button.danger")
-        browser.wait("return document.body.innerText.includes('has ended')")
+        browser.wait("return document.body.innerText.includes('was closed')")
 
     async def connected():
         async with logged_in(second, "ann") as ann:
@@ -125,6 +125,6 @@ def test_the_console_of_a_lone_node_opens_and_only_reads(browser, nodes):
     lone = nodes[2]
     eventually(lambda: lone.api("GET", "/users").status_code == 503, "a node that is cut off")
     log_in(browser, lone)
-    browser.wait("return document.body.innerText.includes('has not heard from a majority')")
+    browser.wait("return document.body.innerText.includes('has had no contact with a quorum')")
     browser.open(f"{lone.url}/console/user?name=ann")
     assert browser.run("return [...document.querySelectorAll('form[action=user] button')].every((button) => button.disabled)")

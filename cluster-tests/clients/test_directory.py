@@ -248,7 +248,7 @@ def test_the_check_says_what_to_change(slapd, nodes):
     use(nodes[0], {"ldap.host": "ldap://localhost", "ldap.searchFilter": "<![CDATA[(&amp;(sAMAccountName={0})(objectClass=user))]]>"})
     use(nodes[0], {"ldap.posixMode": "true", "ldap.basedn": "x"})
     says = {step["step"]: step["says"] for step in steps()}
-    assert "it is written ldap.baseDN" in says["settings"] and "ldap.posixMode to false" in says["groups"], says
+    assert "the correct spelling is ldap.baseDN" in says["settings"] and "ldap.posixMode to false" in says["groups"], says
     for key in ("ldap.posixMode", "ldap.basedn"):
         assert nodes[0].api("DELETE", f"/system/properties/{key}").status_code == 200
     for key, value, part in [

@@ -104,4 +104,4 @@ def test_groups_show_their_source_and_offer_only_sharing(slapd, node, console):
 def test_the_directory_page_counts_what_the_sync_has_just_added(slapd, node, console):
     assert renew(node)["people"] == 5
     slapd.modify(OPEN, user("fay") + "\n" + group("Sales", "fay"))
-    assert "6 accounts come from there, and 1 group." in console.send("directory", "renew")
+    assert "6 accounts come from the directory, and 1 group." in console.send("directory", "renew")

@@ -97,7 +97,7 @@ def test_a_file_that_cannot_be_read_names_its_cause(tmp_path):
         ("empty.sql", b"", "empty"),
         ("cut.sql", dump[: len(dump) // 2], "cut off"),
         ("cut.sql.gz", DUMP.read_bytes()[:9000], "cut off"),
-        ("notes.txt", b"Dear all, the server moves on Friday.\n", "no dump"),
+        ("notes.txt", b"Dear all, the server moves on Friday.\n", "not a database dump"),
         ("openfire.dump", b"PGDMP\x01\x0e\x00", "pg_restore"),
         ("openfire.tar", b"toc.dat\x00", "pg_restore"),
         ("openfire.sql.zst", b"\x28\xb5\x2f\xfd", "zstd -d"),

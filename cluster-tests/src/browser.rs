@@ -1,4 +1,4 @@
-//! Opens pages of the console and sends their forms, as a browser without script does.
+//! Opens console pages and submits their forms, like a browser without JavaScript.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use crate::Node;
 use crate::node::PASSWORD;
 use crate::rest::{Client, Response};
 
-/// A browser that is at one node. It keeps cookies.
+/// A browser connected to one node. It keeps cookies.
 #[derive(Clone, Debug)]
 pub struct Browser {
     address: String,
@@ -21,7 +21,7 @@ impl Browser {
         }
     }
 
-    /// A browser with a login as `admin`.
+    /// A browser logged in as `admin`.
     #[track_caller]
     pub fn logged_in(node: &Node) -> Self {
         let mut browser = Self::new(node);
@@ -54,7 +54,7 @@ impl Browser {
             .header("Origin", &format!("http://{}", self.address))
     }
 
-    /// A page, by its address below the console.
+    /// Requests a page by its path relative to `/console/`.
     pub fn open(&mut self, page: &str) -> Response {
         let answer = self
             .client()
@@ -63,7 +63,7 @@ impl Browser {
         answer
     }
 
-    /// The text of a page that must be there.
+    /// Returns the body of a page, asserting status 200.
     #[track_caller]
     pub fn page(&mut self, page: &str) -> String {
         let answer = self.open(page);
@@ -71,7 +71,7 @@ impl Browser {
         answer.text()
     }
 
-    /// Sends a form as it is.
+    /// Posts exactly these form fields.
     pub fn send(&mut self, page: &str, fields: &[(&str, &str)]) -> Response {
         let body = encoded(fields);
         let body = Some(("application/x-www-form-urlencoded", body.as_bytes()));
@@ -82,7 +82,7 @@ impl Browser {
         answer
     }
 
-    /// Fills a form of a page, with all that is hidden in it, and sends it.
+    /// Loads a page and submits one of its forms, including the hidden fields.
     #[track_caller]
     pub fn submit(&mut self, page: &str, action: &str, fields: &[(&str, &str)]) -> Response {
         let text = self.page(page);
@@ -116,7 +116,7 @@ impl Browser {
     }
 }
 
-/// Where the form that does `action` is sent, and its hidden fields.
+/// Returns the target URL and the hidden fields of the form for `action`.
 #[track_caller]
 pub fn form(page: &str, action: &str) -> (String, Vec<(String, String)>) {
     let mark = format!("name=\"do\" value=\"{action}\"");

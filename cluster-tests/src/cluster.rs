@@ -1,4 +1,4 @@
-//! A cluster of real processes, connected by proxies that can fail.
+//! A cluster of real processes, connected through fault-injecting proxies.
 
 mod views;
 
@@ -20,7 +20,7 @@ pub use views::wait_for;
 /// The cluster secret of every test.
 pub const CLUSTER_SECRET: &str = "test-cluster-secret-0123";
 
-/// The limit for a cluster to reach a state that a test waits for.
+/// How long a test waits for the cluster to reach a state.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The nodes of one cluster. Those that run are killed when this is dropped.
@@ -35,7 +35,7 @@ pub struct Cluster {
     dir: TempDir,
 }
 
-/// One node: what lasts over its starts, and its process.
+/// One node: the settings that persist across restarts, and its process.
 struct Member {
     /// Where it listens for other nodes, behind its proxy.
     listens: SocketAddr,
@@ -56,7 +56,7 @@ enum Process {
 }
 
 impl Cluster {
-    /// Prepares a cluster of so many seeds with this configuration. It starts nothing.
+    /// Prepares a cluster of `nodes` seed nodes with this configuration, without starting it.
     pub fn planned(nodes: usize, config: &str, dice: Dice) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let file = dir.path().join("hearth.toml");
@@ -166,7 +166,7 @@ impl Cluster {
         drop(self.take(node));
     }
 
-    /// Stops a node with SIGTERM and waits for its end.
+    /// Stops a node with SIGTERM and waits for it to exit.
     pub fn stop(&mut self, node: usize) -> ExitStatus {
         match std::mem::replace(&mut self.members[node].process, Process::None) {
             Process::Serving(running) => {
@@ -207,7 +207,7 @@ impl Cluster {
         self.members[node].data.clone()
     }
 
-    /// Whether the test has started this node and not ended it.
+    /// Whether the test has started this node and not stopped it.
     pub fn runs(&self, node: usize) -> bool {
         !matches!(self.members[node].process, Process::None)
     }
@@ -231,7 +231,7 @@ impl Cluster {
         format!("{}{now}", member.past)
     }
 
-    /// Nodes that have ended by themselves, with their logs.
+    /// Nodes that exited unexpectedly, with their logs.
     pub fn fallen(&mut self) -> Vec<(usize, String)> {
         let ended = self
             .members
@@ -279,8 +279,8 @@ impl Cluster {
     }
 }
 
-/// A free port on a loopback address of its own. The port is below the range of outgoing
-/// connections, so it stays free.
+/// A free port on the loopback address. It is below the ephemeral port range, so outgoing
+/// connections do not take it.
 pub fn free_address() -> String {
     let ip = Ipv4Addr::LOCALHOST.into();
     SocketAddr::new(ip, free_port(ip)).to_string()
@@ -290,7 +290,7 @@ fn free_port(address: IpAddr) -> u16 {
     const FIRST: u16 = 10_000;
     const COUNT: u16 = 20_000;
     static NEXT: AtomicU16 = AtomicU16::new(0);
-    // Tests are separate processes, so each begins at another address.
+    // Tests run as separate processes, so each starts searching at a different port.
     let begin = u16::try_from(u64::from(std::process::id()) * 41 % u64::from(COUNT))
         .expect("below the count");
     let tries = std::iter::repeat_with(|| {

@@ -1,4 +1,4 @@
-//! Random numbers from a seed, so that a failure can be repeated.
+//! Seeded random numbers, so that a failure can be reproduced.
 
 /// A random number generator. It prints its seed, and `HEARTH_TEST_SEED` sets it.
 #[derive(Clone, Debug)]
@@ -29,7 +29,7 @@ impl Dice {
         Self(seed | 1)
     }
 
-    /// A generator of its own, for another thread.
+    /// Derives an independent generator, for another thread.
     pub fn split(&mut self) -> Self {
         Self(self.roll(u64::MAX - 1) | 1)
     }
@@ -47,7 +47,7 @@ impl Dice {
         from[usize::try_from(self.roll(from.len() as u64)).unwrap()]
     }
 
-    /// A duration of at most `most`, in whole milliseconds.
+    /// A duration of at most `max`, in whole milliseconds.
     pub fn time(&mut self, most: std::time::Duration) -> std::time::Duration {
         std::time::Duration::from_millis(self.roll(u64::try_from(most.as_millis()).unwrap() + 1))
     }

@@ -1,4 +1,4 @@
-//! Parses the metrics page as strictly as its format is defined.
+//! A strict parser for the Prometheus text format.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ impl Scrape {
     /// Reads the page of a node without credentials.
     ///
     /// # Panics
-    /// There is no page, or its format is wrong.
+    /// If the request fails or the page is malformed.
     #[track_caller]
     pub fn of(address: &str) -> Self {
         let answer = Client::new(address).absolute("GET", "/metrics", None);
@@ -63,7 +63,7 @@ impl Scrape {
     /// Parses a page.
     ///
     /// # Errors
-    /// The first wrong line, with the reason.
+    /// The first malformed line, with the reason.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (mut page, mut current) = (Self::default(), String::new());
         if !text.ends_with('\n') {

@@ -17,7 +17,7 @@ pub const SECRET: &str = "test-secret-0123";
 /// The XMPP domain in all tests.
 pub const DOMAIN: &str = "example.org";
 
-/// The limit for a node to start or to stop.
+/// How long a node may take to start or stop.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A running node. It is killed when dropped.
@@ -37,7 +37,7 @@ pub fn binary() -> PathBuf {
         return path.into();
     }
     let me = std::env::current_exe().expect("a test has a path");
-    // A test is in `target/<profile>/deps`, a program one level higher.
+    // Test binaries are in `target/<profile>/deps`, other binaries one level up.
     let built = me
         .ancestors()
         .skip(1)
@@ -52,12 +52,12 @@ pub fn serve(data: &Path) -> Command {
     serve_at(data, "127.0.0.1:0")
 }
 
-/// The same at this address.
+/// Like [`serve`], at this address.
 pub fn serve_at(data: &Path, address: &str) -> Command {
     serve_by(&binary(), data, address)
 }
 
-/// The same by this program, which may be another release.
+/// Like [`serve_at`], with this binary, which may be another release.
 pub fn serve_by(program: &Path, data: &Path, address: &str) -> Command {
     let mut command = Command::new(program);
     command
@@ -94,7 +94,7 @@ impl Node {
         node
     }
 
-    /// Starts a node on an existing data directory, which stays.
+    /// Starts a node on an existing data directory, which is not deleted afterwards.
     pub fn start_on(data: &Path) -> Self {
         Self::spawn(serve(data), data)
     }
@@ -121,7 +121,7 @@ impl Node {
         &self.data
     }
 
-    /// Its log so far. Of a long one only the beginning.
+    /// Its log so far. A long log is truncated at the end.
     pub fn log(&self) -> String {
         self.log
             .lock()
@@ -142,7 +142,7 @@ impl Node {
         signal(self.pid(), name);
     }
 
-    /// The exit status, if the process has ended by itself.
+    /// The exit status, if the process has exited.
     pub fn ended(&mut self) -> Option<ExitStatus> {
         self.process.try_wait().expect("a child's status")
     }
@@ -165,7 +165,7 @@ impl Node {
         self.process.wait().expect("a killed process ends");
     }
 
-    /// The same as [`Node::stop`], with the whole log.
+    /// Like [`Node::stop`], but also returns the whole log.
     pub fn stop_and_tell(self) -> (ExitStatus, String) {
         let log = Arc::clone(&self.log);
         let status = self.stop();
@@ -173,7 +173,7 @@ impl Node {
         (status, log)
     }
 
-    /// Stops the process with SIGTERM and waits for its end.
+    /// Stops the process with SIGTERM and waits for it to exit.
     pub fn stop(mut self) -> ExitStatus {
         self.signal("TERM");
         let since = Instant::now();

@@ -1,6 +1,6 @@
 //! Emulates a power cut.
 //!
-//! The data lies on a file system in a file. After the process was killed, the device is copied
+//! The data is on a loop-mounted file system. After the process is killed, the image is copied
 //! without the page cache, and the copy is mounted instead. This needs root and loop devices.
 
 use std::ffi::OsStr;
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 const IMAGE_BYTES: u64 = 96 << 20;
 
-/// How many copies are tried. The file system may still write to the device.
+/// How often to try copying the image. The file system may still be writing to it.
 const COPIES: u32 = 100;
 
 /// A directory whose power can be cut. It is unmounted when dropped.
@@ -26,7 +26,7 @@ impl Disk {
     /// Mounts an empty file system at a path.
     ///
     /// # Errors
-    /// The reason why this machine cannot do that.
+    /// Why this machine cannot mount it.
     pub fn mount(at: &Path) -> Result<Self, String> {
         let images = tempfile::tempdir().map_err(|error| error.to_string())?;
         fs::create_dir_all(at).map_err(|error| error.to_string())?;
@@ -53,15 +53,15 @@ impl Disk {
         // Copy first: unmounting would sync.
         assert!(
             (0..COPIES).any(|_| self.copied(&before)),
-            "the device never rests"
+            "the device kept changing during every copy"
         );
         self.detach().expect("nobody uses the directory");
         fs::remove_file(before).expect("an image");
         self.attach().expect("a file system that had its power cut");
     }
 
-    /// Copies the device. Returns whether it stayed the same meanwhile: a mixture of old and new is
-    /// nothing that a power cut leaves.
+    /// Copies the device and returns whether it stayed unchanged meanwhile. A power cut would not
+    /// leave a mixture of old and new blocks.
     fn copied(&self, device: &Path) -> bool {
         let copy = self.image(self.mounted);
         tool(
@@ -122,7 +122,7 @@ fn tool(name: &str, arguments: &[&OsStr]) -> Result<(), String> {
     }
 }
 
-/// A request that makes rooms, with about 800 bytes for each. One entry of the log has them all.
+/// A request body that creates rooms of about 800 bytes each, all in one log entry.
 pub fn many_rooms(prefix: &str, count: u32) -> String {
     let text = "a description ".repeat(50);
     let room = |n| {

@@ -1,4 +1,4 @@
-//! A network between nodes that can fail, without root.
+//! Network fault injection between nodes, without root.
 //!
 //! Every node is behind a proxy. The proxy knows the calling node by its source address.
 //!
@@ -26,23 +26,23 @@ pub enum Way {
     /// Bytes pass at once.
     #[default]
     Open,
-    /// Bytes are held. New connections are accepted and get no answer.
+    /// Bytes are held. New connections are accepted but get no response.
     Silent,
     /// Bytes are held. New connections are closed at once.
     Refused,
-    /// Each piece of at most [`PIECE`] bytes is delayed.
+    /// Each chunk of at most [`CHUNK_BYTES`] bytes is delayed.
     Slow(Duration),
-    /// Some pieces stall for up to [`STALL`], and some connections break.
+    /// Some chunks stall for up to [`MAX_STALL`], and some connections break.
     Lossy,
 }
 
-/// The most bytes in one piece.
+/// The maximum size of a chunk.
 pub const PIECE: usize = 64 * 1024;
 /// The longest stall in a lossy direction.
 pub const STALL: Duration = Duration::from_millis(500);
-/// One in so many pieces stalls in a lossy direction.
+/// One in this many chunks stalls in a lossy direction.
 const STALLS: u64 = 10;
-/// One in so many pieces breaks its connection in a lossy direction.
+/// One in this many chunks breaks its connection in a lossy direction.
 const BREAKS: u64 = 200;
 
 /// The address from which a node connects, and at which it listens behind its proxy.
@@ -219,7 +219,7 @@ impl Gate {
         *self.way.borrow() == Way::Refused
     }
 
-    /// Waits until a piece may pass. An error breaks the connection.
+    /// Waits until a chunk may pass. An error breaks the connection.
     async fn pass(&mut self) -> io::Result<()> {
         let way = *self
             .way
@@ -240,7 +240,7 @@ impl Gate {
     }
 }
 
-/// Forwards the bytes of one direction, and its end.
+/// Forwards the bytes of one direction, including EOF.
 async fn carry(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, mut gate: Gate) -> io::Result<()> {
     let mut piece = vec![0; PIECE];
     loop {

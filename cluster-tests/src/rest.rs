@@ -13,7 +13,7 @@ use crate::cluster::wait_for;
 /// The base path of the API.
 pub const BASE: &str = "/plugins/restapi/v1";
 
-/// The default limit for an answer.
+/// The default response timeout.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A client of one node. Every request has its own connection.
@@ -24,18 +24,18 @@ pub struct Client {
     patience: Duration,
 }
 
-/// An answer that does not end.
+/// A streaming response.
 #[derive(Debug)]
 pub struct Stream(TcpStream);
 
 impl Stream {
-    /// Reads on until `text` has come. Returns all that came with it.
+    /// Reads until `text` arrives. Returns everything read.
     pub fn until(&mut self, text: &str) -> String {
         let mut read = String::new();
         while !read.contains(text) {
             let mut piece = [0; 4096];
-            let length = self.0.read(&mut piece).expect("more of the answer");
-            assert!(length > 0, "the answer ended: {read}");
+            let length = self.0.read(&mut piece).expect("more of the response");
+            assert!(length > 0, "the response ended: {read}");
             read.push_str(&String::from_utf8_lossy(&piece[..length]));
         }
         read
@@ -47,12 +47,12 @@ pub struct Response {
     pub status: u16,
     /// Headers, with names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body, without its chunks.
+    /// The body, with chunked encoding removed.
     pub body: Vec<u8>,
 }
 
-/// Repeats a request while the answer is 503. On a slow machine a node may lose its majority lease
-/// for a moment.
+/// Retries a request while the response is 503. On a slow machine a node may briefly lose its
+/// quorum lease.
 #[track_caller]
 pub fn served(mut ask: impl FnMut() -> Response) -> Response {
     wait_for("a node to serve", PATIENCE, || {
@@ -81,7 +81,7 @@ impl Client {
         self
     }
 
-    /// Waits no longer than this for each part of an answer.
+    /// Sets the timeout for each read and write.
     #[must_use]
     pub fn patience(mut self, patience: Duration) -> Self {
         self.patience = patience;
@@ -147,7 +147,7 @@ impl Client {
     /// The same as [`Client::absolute`], but the connection may break.
     ///
     /// # Errors
-    /// The connection broke before the answer was whole.
+    /// The connection broke before the response was complete.
     pub fn try_absolute(
         &self,
         method: &str,
@@ -173,7 +173,7 @@ impl Client {
         self.raw(&request, method == "HEAD")
     }
 
-    /// Asks for an answer that does not end.
+    /// Requests a streaming response.
     pub fn open(&self, target: &str) -> Stream {
         let mut stream = TcpStream::connect(&self.address).expect("a connection");
         stream
@@ -192,15 +192,15 @@ impl Client {
         Stream(stream)
     }
 
-    /// Sends these bytes and reads the answer.
+    /// Sends these bytes and reads the response.
     ///
     /// # Errors
-    /// The connection broke before the answer was whole.
+    /// The connection broke before the response was complete.
     pub fn raw(&self, request: &[u8], head: bool) -> std::io::Result<Response> {
         let mut stream = TcpStream::connect(&self.address)?;
         stream.set_read_timeout(Some(self.patience))?;
         stream.set_write_timeout(Some(self.patience))?;
-        // A server may refuse a long body before it is sent. Its answer counts.
+        // A server may reject a long body before all of it is sent. Its response still counts.
         let sent = stream.write_all(request);
         let mut answer = Vec::new();
         match stream.read_to_end(&mut answer) {
@@ -217,7 +217,7 @@ impl Client {
     }
 }
 
-/// Parses an answer; `None` if it is not complete. `HEAD` gets no body, whatever its headers say.
+/// Parses a response; `None` if it is incomplete. `HEAD` gets no body, whatever its headers say.
 pub fn parse(answer: &[u8], head: bool) -> Option<Response> {
     let end = answer.windows(4).position(|window| window == b"\r\n\r\n")?;
     let mut lines = std::str::from_utf8(&answer[..end]).ok()?.split("\r\n");
@@ -291,7 +291,7 @@ impl Response {
         self
     }
 
-    /// Expects 200 with exactly this body, and the media type that fits it.
+    /// Expects 200 with exactly this body and the matching media type.
     #[track_caller]
     pub fn says(&self, body: &str) -> &Self {
         assert_eq!((self.status, self.text().as_str()), (200, body));
@@ -304,7 +304,7 @@ impl Response {
         self
     }
 
-    /// Expects this error as the standard entity.
+    /// Expects this error in the standard error body.
     #[track_caller]
     pub fn fails(&self, status: u16, exception: &str, message: &str, resource: &str) -> &Self {
         assert_eq!(

@@ -1,5 +1,5 @@
-//! Tests that cannot run on this machine. They look like passed ones, so `make test` lists them at its
-//! end.
+//! Records tests that cannot run on this machine. They appear to pass, so `make test` lists them at
+//! the end.
 
 use std::fmt::Display;
 use std::fs::OpenOptions;

@@ -9,10 +9,10 @@ use std::process::Command;
 pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// Mounts an empty one of so many mebibytes at a path.
+    /// Mounts an empty file system of this size at a path.
     ///
     /// # Errors
-    /// The reason why this machine cannot do that.
+    /// Why this machine cannot mount it.
     pub fn mount(at: &Path, mebibytes: u32) -> Result<Self, String> {
         fs::create_dir_all(at).map_err(|error| error.to_string())?;
         let output = Command::new("mount")
@@ -38,7 +38,7 @@ impl SmallDisk {
         while file.write_all(&piece[..1]).is_ok() {}
     }
 
-    /// Takes so many kibibytes off what fills it.
+    /// Frees this many kibibytes by shrinking the ballast file.
     pub fn spare(&self, kibibytes: u64) {
         let file = fs::OpenOptions::new().write(true).open(self.ballast());
         let file = file.unwrap();
@@ -47,7 +47,7 @@ impl SmallDisk {
             .unwrap();
     }
 
-    /// Removes what fills it.
+    /// Removes the ballast file.
     pub fn make_room(&self) {
         fs::remove_file(self.ballast()).unwrap();
     }

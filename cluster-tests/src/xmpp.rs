@@ -19,7 +19,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use crate::node::DOMAIN;
 
-/// Where clients find a server, and the certificate that it shows.
+/// A server's address and the TLS settings that trust its certificate.
 #[derive(Clone)]
 pub struct Server {
     address: SocketAddr,
@@ -51,12 +51,12 @@ pub struct Incoming {
 pub struct Client {
     pub incoming: Incoming,
     pub outgoing: WriteHalf<TlsStream<TcpStream>>,
-    /// How often it has waited for an answer since it is connected.
+    /// The number of round trips since it connected.
     pub waits: u32,
 }
 
 impl Incoming {
-    /// Waits for more bytes, behind those that were read.
+    /// Waits for more bytes and appends them to the buffer.
     pub async fn more(&mut self) -> io::Result<()> {
         match self.stream.read_buf(&mut self.read).await? {
             0 => Err(io::ErrorKind::UnexpectedEof.into()),
@@ -76,7 +76,7 @@ impl Incoming {
     }
 }
 
-/// Where a text begins.
+/// The offset of `text` in `bytes`.
 pub fn find(bytes: &[u8], text: &str) -> Option<usize> {
     bytes
         .windows(text.len())
@@ -84,12 +84,12 @@ pub fn find(bytes: &[u8], text: &str) -> Option<usize> {
 }
 
 impl Client {
-    /// Logs in the user with this number, and gives the client a session.
+    /// Logs in the user with this number and establishes a session.
     pub async fn log_in(server: &Server, number: usize) -> io::Result<Self> {
         Self::connect(server, number).await?.begin().await
     }
 
-    /// The same with the password itself (RFC 4616), as people of a directory do.
+    /// Like [`Client::log_in`], with SASL PLAIN (RFC 4616), as LDAP users do.
     pub async fn log_in_plain(server: &Server, number: usize) -> io::Result<Self> {
         let mut client = Self::open(server, number).await?;
         client.ask(&header(), "</stream:features>").await?;
@@ -105,13 +105,13 @@ impl Client {
     async fn begin(mut self) -> io::Result<Self> {
         let bind = "<iq type='set' id='b'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'/></iq>";
         self.ask(bind, "</iq>").await?;
-        // The server sends a client its own presence. From then on, it also gets what is not
-        // archived.
+        // The server echoes the client's presence. From then on, the client also receives stanzas
+        // that are not archived.
         self.ask("<presence/>", "/>").await?;
         Ok(self)
     }
 
-    /// Opens a connection for the user with this number, from one of some loopback addresses.
+    /// Opens a connection for the user with this number, from one of 100 loopback addresses.
     pub async fn open(server: &Server, number: usize) -> io::Result<Self> {
         let socket = TcpSocket::new_v4()?;
         let from = Ipv4Addr::new(127, 0, 0, u8::try_from(1 + number % 100).unwrap_or(1));
@@ -128,14 +128,15 @@ impl Client {
         })
     }
 
-    /// Logs in the user with this number. The client can bind a resource or resume a session then.
+    /// Authenticates the user with this number. The client can then bind a resource or resume a
+    /// session.
     pub async fn connect(server: &Server, number: usize) -> io::Result<Self> {
         let mut client = Self::open(server, number).await?;
         client.authenticate(&user(number)).await?;
         Ok(client)
     }
 
-    /// Switches on resumption (XEP-0198). The result is the id of the session.
+    /// Enables stream resumption (XEP-0198). Returns the resumption id.
     pub async fn enable_resumption(&mut self) -> io::Result<String> {
         let enable = "<enable xmlns='urn:xmpp:sm:3' resume='true'/>";
         self.ask(enable, "<enabled").await?;
@@ -146,7 +147,7 @@ impl Client {
             .ok_or_else(|| io::Error::other(enabled))
     }
 
-    /// Goes on with the session of this id, of which it has received nothing since.
+    /// Resumes the session with this id, acknowledging no stanzas.
     pub async fn resume(&mut self, id: &str) -> io::Result<()> {
         let resume = format!("<resume xmlns='urn:xmpp:sm:3' h='0' previd='{id}'/>");
         self.ask(&resume, "<resumed").await.map(drop)
@@ -163,7 +164,7 @@ impl Client {
         self.incoming.until(end).await
     }
 
-    /// RFC 5802, with the password of all users of a benchmark.
+    /// SCRAM (RFC 5802), with the password that all benchmark users share.
     async fn authenticate(&mut self, user: &str) -> io::Result<()> {
         let header = header();
         self.ask(&header, "</stream:features>").await?;
@@ -184,7 +185,7 @@ impl Client {
     }
 }
 
-/// What opens a stream.
+/// The stream header.
 pub fn header() -> String {
     format!(
         "<?xml version='1.0'?><stream:stream to='{DOMAIN}' version='1.0' xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>"
@@ -197,7 +198,7 @@ pub fn user(number: usize) -> String {
     format!("u{number}")
 }
 
-/// The text in the last element, which is in Base64.
+/// Decodes the Base64 text of the last element.
 fn text_of(xml: &str) -> io::Result<String> {
     let inner = xml.rsplit_once("</").map_or(xml, |(inner, _)| inner);
     let inner = inner.rsplit_once('>').map_or(inner, |(_, text)| text);

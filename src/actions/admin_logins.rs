@@ -1,7 +1,7 @@
-//! Logins of administrators and assistants that last, as the console needs them.
+//! Console login sessions of administrators and delegated administrators.
 //!
-//! The browser has a random token, and the log its hash. So every node knows the login, and nobody
-//! can take it from a disk.
+//! The browser holds a random token, and the log stores only its hash. So every node knows the
+//! login, and the token cannot be recovered from a disk.
 
 use std::net::IpAddr;
 
@@ -16,36 +16,35 @@ use crate::state::{Command, State};
 
 use super::{AuditText, Caller, Operator, Service, ServiceError};
 
-/// How old the last note of the use of a login or an API key is before there is a new one, in
-/// milliseconds.
+/// The minimum time, in milliseconds, between updates of the last-used time of a login or API key.
 pub const NOTED_EVERY: i64 = 5 * 60 * 1000;
 
-/// A login that is good.
+/// A valid login.
 #[derive(Clone, Debug)]
 pub struct LoggedIn {
     pub operator: Operator,
-    /// When the login ends unless it is used.
+    /// When the login expires unless it is used.
     pub ends: Timestamp,
-    /// Whether its use should be noted again.
+    /// Whether its last-used time is due for an update.
     pub is_due: bool,
 }
 
 /// A new random token.
 ///
 /// # Errors
-/// The operating system gives no randomness.
+/// The operating system's random number generator failed.
 pub fn new_token() -> Result<String, ServiceError> {
     let bytes: [u8; 32] = ids::random_bytes().map_err(ServiceError::internal)?;
     Ok(BASE64URL_NOPAD.encode(&bytes))
 }
 
-/// The hash by which a token is known.
+/// The hash under which a token is stored.
 pub fn hash(token: &str) -> TokenHash {
     Sha256::digest(token).into()
 }
 
 impl Service {
-    /// Who has logged in with this token, if the login has not ended.
+    /// The login for this token, unless it has expired or was ended.
     pub fn logged_in(&self, state: &State, token: &str, from: IpAddr) -> Option<LoggedIn> {
         let now = Timestamp::now();
         let login = state.logins.get(&hash(token), now)?;
@@ -67,10 +66,10 @@ impl Service {
             .await;
     }
 
-    /// Begins a login for somebody whose password was right. Returns its token.
+    /// Creates a login for a user whose password has been verified. Returns its token.
     ///
     /// # Errors
-    /// The account is gone or locked, or the cluster cannot answer.
+    /// The account is deleted or locked, or the cluster is unavailable.
     pub async fn begin_login(
         &self,
         caller: &Caller,
@@ -87,10 +86,10 @@ impl Service {
         Ok(token)
     }
 
-    /// Notes that a login is in use.
+    /// Updates the last-used time of a login.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn note_login(&self, token: &str) -> Result<(), ServiceError> {
         let touch = Login::Touch(hash(token));
         self.act_repeatedly(Command::Logins(touch)).await
@@ -99,7 +98,7 @@ impl Service {
     /// Ends a login on all nodes.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn end_login(&self, caller: &Caller, token: &str) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("logged out of the {}", caller.via));
         let end = Login::End(hash(token));

@@ -1,4 +1,4 @@
-//! The security audit log: reading it, and checking that nobody has changed it.
+//! The security audit log: queries, search and hash chain verification.
 
 mod expiry;
 
@@ -16,19 +16,20 @@ use super::{Service, ServiceError};
 
 /// How many entries are read from disk at once.
 const CHUNK: usize = 512;
-/// How many entries one query can examine. Whoever needs more must ask for a shorter time.
+/// The maximum number of entries that one query examines. Beyond that, the caller must narrow the
+/// time range.
 pub const EXAMINED_MAX: usize = 200_000;
-/// How many entries one search looks at.
+/// The maximum number of entries that one search examines.
 const SEARCHED_MAX: u64 = 20_000;
 /// How many queries run at once. Each blocks a thread.
 const QUERIES_MAX: usize = 4;
-/// How far the clocks of nodes can differ, in milliseconds. Apart from that, entries are in the
-/// order of their times.
+/// The maximum clock skew between nodes, in milliseconds. Apart from that skew, entries are in time
+/// order.
 const SKEW: i64 = 3_600_000;
 
 static QUERIES: Semaphore = Semaphore::const_new(QUERIES_MAX);
 
-/// Which entries are wanted.
+/// A filter and page for reading the audit log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Query {
     pub username: Option<String>,
@@ -52,10 +53,11 @@ pub enum AuditError {
 }
 
 impl Service {
-    /// The entries that a query asks for, newest first. With `before` only those with a lower number.
+    /// The entries that match a query, newest first. With `before`, only those with a lower id.
     ///
     /// # Errors
-    /// The inner one if the log cannot be read, the outer one if this node cannot try.
+    /// The inner error means that the log cannot be read, the outer one that the query could not be
+    /// run.
     pub async fn audit_entries(
         &self,
         state: &State,
@@ -70,7 +72,7 @@ impl Service {
         read.await.map_err(ServiceError::internal)
     }
 
-    /// The newest entries that fit a search, and where it ended. From there it can go on.
+    /// The newest entries that match a search, and the id from which the search can be resumed.
     ///
     /// # Errors
     /// The log cannot be read.
@@ -90,11 +92,11 @@ impl Service {
             .map_err(ServiceError::internal)
     }
 
-    /// Checks that nobody has changed the log, as this node knows it. Returns how many entries it has.
+    /// Verifies the hash chain of this node's copy of the log. Returns the number of entries.
     ///
     /// # Errors
-    /// The inner one names the first entry that is missing, damaged or changed. The outer one: this
-    /// node cannot try.
+    /// The inner error names the first entry that is missing, damaged or modified. The outer one
+    /// means that the check could not be run.
     pub async fn verify_audit(&self) -> Result<Result<u64, AuditError>, ServiceError> {
         let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
         let _kept = self.parts.backups.keep();
@@ -104,7 +106,7 @@ impl Service {
         checked.map_err(ServiceError::internal)
     }
 
-    /// Applies the entries from number `from` on to a value, oldest first.
+    /// Folds the entries from id `from` onwards into a value, oldest first.
     pub(super) async fn fold_audit<T: Send + 'static>(
         &self,
         state: &State,
@@ -129,7 +131,7 @@ impl Service {
             .map_err(ServiceError::internal)
     }
 
-    /// The numbers of the entries that a reader finds. None is deleted while the guard lives.
+    /// The ids of the readable entries, and a guard that keeps them from being deleted.
     fn keep_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
         let kept = self.parts.backups.keep();
         let first = self.local().audit.first();
@@ -137,14 +139,14 @@ impl Service {
     }
 }
 
-/// What an administrator looks for in the log.
+/// The criteria of an administrator's search in the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Search {
-    /// Who did it.
+    /// The user who performed the action.
     pub by: String,
     /// A name that the entry mentions.
     pub about: String,
-    /// Only entries before this number; 0 for all.
+    /// Only entries before this id; 0 for all.
     pub before: u64,
     /// Whether logins are left out.
     pub only_changes: bool,
@@ -163,7 +165,7 @@ impl Search {
     }
 }
 
-/// Whether a text has this name as a word of its own.
+/// Whether the text contains this name as a whole word.
 fn mentions(text: &str, name: &str) -> bool {
     let is_part = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
     text.match_indices(name).any(|(at, _)| {
@@ -172,10 +174,10 @@ fn mentions(text: &str, name: &str) -> bool {
     })
 }
 
-/// Shows the entries by or about a user, oldest first.
+/// Visits the entries by or about a user, oldest first.
 ///
 /// # Errors
-/// The log cannot be read, or that of `show`.
+/// The log cannot be read, or `visit` fails.
 pub fn each_about(
     ledger: &dyn LedgerReader,
     ids: Range<u64>,
@@ -212,8 +214,7 @@ fn each_entry(
     }
 }
 
-/// The newest entries that fit, and where the search ended: the number of the last entry that was
-/// looked at.
+/// The newest matching entries, and the id of the last entry examined.
 fn search(
     ledger: &dyn LedgerReader,
     ids: Range<u64>,
@@ -241,7 +242,7 @@ fn search(
     Ok((found, next + 1))
 }
 
-/// The entries that a query asks for, newest first, of those with these numbers.
+/// The entries in `ids` that match a query, newest first.
 ///
 /// # Errors
 /// See [`AuditError`].
@@ -307,8 +308,8 @@ impl Query {
     }
 }
 
-/// The newest entry that can be from `to` or before, found by bisection; the one before the first if
-/// there is none.
+/// The id of the newest entry that can date from `to` or earlier, found by binary search;
+/// `ids.start - 1` if there is none.
 fn newest(ledger: &dyn LedgerReader, ids: Range<u64>, to: Option<i64>) -> Result<u64, AuditError> {
     let (mut low, mut high) = (ids.start - 1, ids.end - 1);
     let Some(to) = to else { return Ok(high) };
@@ -328,14 +329,14 @@ fn one(ledger: &dyn LedgerReader, id: u64) -> Result<Entry, AuditError> {
     decode(id, &bytes)
 }
 
-/// Entry number `newest` and those before it down to `first`, newest first.
+/// Reads one chunk of entries, from id `newest` down to `first` at most, newest first.
 fn chunk(ledger: &dyn LedgerReader, first: u64, newest: u64) -> Result<Vec<Entry>, AuditError> {
     let oldest = newest.saturating_sub(CHUNK as u64 - 1).max(first);
     let records = ledger.range(Space::Audit, oldest..newest + 1, Order::Descending, CHUNK)?;
     entries((oldest..=newest).rev(), records)
 }
 
-/// The entries with these numbers. None can be missing.
+/// Decodes the entries with these ids. Fails if any is missing.
 fn entries<B: AsRef<[u8]>>(
     ids: impl Iterator<Item = u64>,
     records: Vec<(u64, B)>,
@@ -365,8 +366,8 @@ fn damaged(what: String) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }
 
-/// Checks the hash chain from the oldest entry to the newest. The replicated state has the hash of the
-/// newest, and of the last that has expired. Returns how many entries there are.
+/// Verifies the hash chain from the oldest entry to the newest, against the hashes of the newest
+/// entry and the last expired one in the replicated state. Returns the number of entries.
 ///
 /// # Errors
 /// The first entry that is missing, damaged or changed.

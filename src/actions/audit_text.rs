@@ -1,11 +1,10 @@
-//! What the audit log says about an action.
+//! The text of an audit log entry.
 
 use crate::base::line::one_line;
 
-/// A summary of one line, and lines with details.
+/// A one-line summary and optional lines of details.
 ///
-/// Names and values come from clients. A line break in one of them is escaped, so that nobody can
-/// add lines that look like those of the server.
+/// Names and values come from clients, so line breaks in them are escaped to prevent log injection.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AuditText {
     pub(super) summary: String,
@@ -30,7 +29,7 @@ impl AuditText {
     }
 }
 
-/// Lines that become one text.
+/// The detail lines of an entry.
 pub struct Lines(Vec<String>);
 
 impl From<&str> for Lines {

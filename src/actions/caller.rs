@@ -1,4 +1,4 @@
-//! Who calls an action.
+//! The caller of an action: identity, permissions and per-request options.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,24 +14,25 @@ use crate::state::{Authority, Precondition, State};
 
 #[derive(Clone, Debug)]
 pub struct Caller {
-    /// The name of an administrator or assistant, or the protocol for a shared secret. The audit log
-    /// names it.
+    /// The name recorded in the audit log: the username of an administrator or delegated
+    /// administrator, or the protocol for a shared secret.
     pub name: String,
     pub address: IpAddr,
     /// The protocol, as the audit log names it (`REST API`).
     pub via: &'static str,
-    /// The client's own id of the request.
+    /// The request's idempotency key.
     pub key: Option<Key>,
-    /// What must be true when the request is carried out.
+    /// A precondition that must hold when the request is executed.
     pub condition: Option<Arc<Condition>>,
     /// The API key that the caller uses.
     pub api_key: Option<NamedKey>,
-    /// What an assistant can do. The log looks up again what he and a key can do.
+    /// The permissions of a delegated administrator. These and an API key's are checked again when
+    /// the log entry is applied.
     pub assistant: Option<Arc<Rights>>,
     pub authority: Authority,
-    /// If the caller does not mean what he does: what it is tried on.
+    /// For a dry run, the scratch state that commands are applied to.
     pub trial: Option<Arc<Trial>>,
-    /// If what the caller does belongs to a job: what keeps it.
+    /// For a job, the recorder that collects the caller's commands instead of proposing them.
     pub keeper: Option<Keeper>,
 }
 
@@ -50,14 +51,14 @@ impl Condition {
         }
     }
 
-    /// For the log, where it is decided.
+    /// Returns the precondition for a proposal, to be evaluated when the entry is applied.
     pub(super) fn propose(&self) -> Box<Precondition> {
         self.is_proposed.store(true, Ordering::Relaxed);
         Box::new(self.precondition.clone())
     }
 
-    /// Whether it was decided by the log, or is true in this state. Some requests have nothing to
-    /// change.
+    /// Whether the precondition went into a proposal, or holds in this state. The latter covers
+    /// requests that have nothing to change.
     pub fn is_met(&self, state: &State) -> bool {
         self.is_proposed.load(Ordering::Relaxed) || self.precondition.holds_in(state)
     }
@@ -66,14 +67,14 @@ impl Condition {
 /// An id that a client chose for its request (`Idempotency-Key`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Key {
-    /// Made from the key and the name of the caller.
+    /// Derived from the key and the caller's name.
     pub id: Uuid,
     /// A digest of the request.
     pub fingerprint: [u8; 16],
 }
 
 impl Key {
-    /// The key of the `n`th action of a request that has several.
+    /// The key for the `n`th action of a multi-action request.
     #[must_use]
     pub fn nth(self, n: usize) -> Self {
         Self {
@@ -111,7 +112,7 @@ impl Caller {
         }
     }
 
-    /// Somebody with an API key. No user can have this name.
+    /// A caller authenticated by an API key. Its name is not a valid username.
     pub fn with_key(key: NamedKey, address: IpAddr, via: &'static str) -> Self {
         Self {
             authority: Authority::Key(key.0.clone()),
@@ -120,15 +121,15 @@ impl Caller {
         }
     }
 
-    /// Whether the caller can do what the scope is for. Who is no assistant and has no API key can
-    /// do everything.
+    /// Whether the caller has this scope. Only delegated administrators and API keys are
+    /// restricted.
     pub fn has(&self, scope: Scope) -> bool {
         let key = self.api_key.as_ref().map(|(_, key)| &key.rights);
         let rights = key.or(self.assistant.as_deref());
         rights.is_none_or(|rights| rights.allow(scope))
     }
 
-    /// The caller of the `n`th action of a request that has several.
+    /// The caller for the `n`th action of a multi-action request.
     #[must_use]
     pub fn nth(&self, n: usize) -> Self {
         Self {

@@ -9,7 +9,8 @@ use crate::state::{Command, cleanups};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// The leader takes over if the node that deleted an account has died, or if a job deleted it.
+/// Starts the leader's cleanup worker, which takes over if the node that deleted an account has
+/// died, or if a job deleted it.
 pub fn start_worker(service: &Arc<Service>) {
     let worker = Worker::leader_only("user-cleanup").every(INTERVAL);
     let owner = Arc::clone(service);
@@ -23,10 +24,10 @@ pub fn start_worker(service: &Arc<Service>) {
 }
 
 impl Service {
-    /// Removes what deleted accounts have left behind.
+    /// Removes the remaining data of deleted accounts.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub(super) async fn finish_cleanups(&self) -> Result<(), ServiceError> {
         while let Some(account) = self.local().cleanups.next().cloned() {
             let next = Command::Cleanups(cleanups::Command::Continue(account));

@@ -1,4 +1,4 @@
-//! What operators see of the cluster, and what they do to it.
+//! Cluster administration: status, leadership transfer, node removal and draining.
 
 use crate::cluster::{AdminError, Overview};
 use crate::raft::NodeId;
@@ -17,14 +17,14 @@ impl From<AdminError> for ServiceError {
 }
 
 impl Service {
-    /// The members of the cluster. With `checksums` each node walks over its whole state at one log
-    /// index.
+    /// The status of all members. With `checksums`, each node hashes its whole state at the same
+    /// log index.
     pub async fn cluster_overview(&self, checksums: bool) -> Overview {
         self.check_pending_restart();
         self.parts.cluster.overview(checksums).await
     }
 
-    /// The last warnings of a node, oldest first; `None` when it does not answer.
+    /// A node's recent warnings, oldest first; `None` if it does not respond.
     pub async fn node_warnings(&self, node: NodeId) -> Option<Vec<String>> {
         self.parts.cluster.warnings(node).await
     }
@@ -44,12 +44,12 @@ impl Service {
         Ok(leader)
     }
 
-    /// Removes a node from the cluster for good. Without `force`, a removal that would leave uploaded
-    /// files on too few nodes is refused.
+    /// Removes a node from the cluster permanently. Without `force`, a removal that would leave
+    /// uploaded files on too few nodes is refused.
     ///
     /// # Errors
-    /// [`Invalid::Cluster`] if there is no such node, or it leads. [`ServiceError::NotNow`], also
-    /// if the other nodes could not go on without it.
+    /// [`Invalid::Cluster`] if there is no such node, or it is the leader. [`ServiceError::NotNow`]
+    /// for temporary failures, including when the other nodes would have no quorum without it.
     pub async fn remove_node(
         &self,
         caller: &Caller,
@@ -60,7 +60,8 @@ impl Service {
         if force {
             what.push_str(" without checking the uploaded files");
         }
-        // A node that was removed cannot write any more.
+        // A removed node can no longer write, so a node that removes itself writes the audit entry
+        // first.
         if self.parts.cluster.group().node().identity().node_id == node {
             self.note(caller, what).await?;
             return Ok(self.parts.cluster.remove_node(node, force, false).await?);
@@ -69,12 +70,11 @@ impl Service {
         self.note(caller, what).await
     }
 
-    /// Prepares a node for its stop, or uses it again; without a number it is this one. Load balancers
-    /// send new requests to others than a drained node, and another one leads. Requests that still
-    /// arrive are answered.
+    /// Drains or undrains a node, by default this one. Load balancers route new requests away from
+    /// a drained node, and it gives up leadership. Requests that still arrive are served.
     ///
     /// # Errors
-    /// [`Invalid::Cluster`] if there is no such node; it or the cluster cannot answer.
+    /// [`Invalid::Cluster`] if there is no such node; or the node or the cluster is unavailable.
     pub async fn drain_node(
         &self,
         caller: &Caller,
@@ -94,7 +94,7 @@ impl Service {
         Ok(())
     }
 
-    /// Writes to the audit log, and nothing else.
+    /// Writes an audit entry without changing anything else.
     pub(super) async fn note(
         &self,
         caller: &Caller,

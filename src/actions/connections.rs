@@ -1,4 +1,5 @@
-//! What becomes of a client's session while its connection lasts.
+//! The lifecycle of XMPP client sessions in the replicated state: open, move, detach, resume and
+//! close.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -16,36 +17,36 @@ use crate::state::{Command, Reply};
 
 use super::{Service, ServiceError, properties};
 
-/// How long the node of an old session may take to end it,
+/// How long to wait for the node that hosts a replaced session to close it.
 const REPLACE_TIME: Duration = Duration::from_millis(500);
-/// and how often this node looks whether it has.
+/// How often to check whether it has been closed.
 const REPLACE_ROUND: Duration = Duration::from_millis(10);
 
-/// A connection of this node that wants a session.
+/// A client connection on this node that is opening a session.
 #[derive(Clone, Debug)]
 pub struct Connection {
-    /// The number that this node gave it.
+    /// The node-local id of the stream.
     pub stream: u64,
     pub address: IpAddr,
     /// Whether it is encrypted.
     pub is_secure: bool,
-    /// Whether the client wants copies of messages (XEP-0280).
+    /// Whether the client has enabled message carbons (XEP-0280).
     pub carbons: bool,
-    /// The device of the client, if it has named one.
+    /// The client's device, if it has identified one.
     pub device: Option<DeviceLogin>,
 }
 
 impl Service {
-    /// Whether this node has a majority, and may serve clients.
+    /// The majority lease, which determines whether this node may serve clients.
     pub fn lease(&self) -> &MajorityLease {
         self.parts.cluster.group().lease()
     }
 
-    /// Opens a session; its serial.
+    /// Opens a session and returns its serial.
     ///
     /// # Errors
-    /// The state refuses, or the cluster cannot answer. Then the session may be there: see
-    /// [`Service::abandon_session`].
+    /// The command is refused, or the cluster is unavailable. In the latter case the session may
+    /// exist anyway: see [`Service::abandon_session`].
     pub async fn open_session(
         &self,
         jid: Jid,
@@ -56,7 +57,7 @@ impl Service {
         if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
             self.replace_session(old).await;
         }
-        let not_up = || ServiceError::NotNow("this node takes no part in the cluster".into());
+        let not_up = || ServiceError::NotNow("this node is not an active member of the cluster".into());
         let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
         let session = NewSession {
             jid,
@@ -80,12 +81,12 @@ impl Service {
         }
     }
 
-    /// Has a session of another node go on at this one.
+    /// Moves a session from another node to this one.
     ///
     /// # Errors
-    /// The session has ended or moved, or the cluster cannot answer.
+    /// The session has ended or moved, or the cluster is unavailable.
     pub async fn move_session(&self, session: &sessions::Session) -> Result<(), ServiceError> {
-        let not_up = || ServiceError::NotNow("this node takes no part in the cluster".into());
+        let not_up = || ServiceError::NotNow("this node is not an active member of the cluster".into());
         let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
         let to = Move {
             session: Named {
@@ -100,10 +101,10 @@ impl Service {
         self.act_alone(command).await.map(drop)
     }
 
-    /// Tells the others how available a client is.
+    /// Replicates a session's presence.
     ///
     /// # Errors
-    /// The session has ended, or the cluster cannot answer.
+    /// The session has ended, or the cluster is unavailable.
     pub async fn set_presence(
         &self,
         jid: Jid,
@@ -118,9 +119,9 @@ impl Service {
         self.act_alone(Command::Sessions(command)).await.map(drop)
     }
 
-    /// Has the node of a session end it, whose client begins anew. Only that node knows what the
-    /// client has confirmed, which must not come again. A node that does not answer is not waited
-    /// for.
+    /// Asks the node that hosts a session to close it, because its client is starting a new one.
+    /// Only that node knows which messages the client has acknowledged, and those must not be
+    /// redelivered. Gives up after a short wait if the node does not respond.
     pub async fn replace_session(&self, session: &Arc<sessions::Session>) {
         let (jid, serial) = (session.jid.clone(), session.serial);
         let named = Named {
@@ -141,8 +142,8 @@ impl Service {
         }
     }
 
-    /// Ends the session of a client that has left, perhaps to begin anew. It is tried until the
-    /// cluster has done it.
+    /// Closes the session of a client that has disconnected or is replacing it. Retries until the
+    /// cluster has applied the command.
     pub async fn close_session(&self, last: Activity, is_replaced: bool) {
         let command = match is_replaced {
             true => Session::Replaced(last),
@@ -155,15 +156,16 @@ impl Service {
         self.act_until_done(command).await;
     }
 
-    /// Ends a session of which no node knows enough to go on. Its client is about to begin anew, so
-    /// those in its rooms are not told yet.
+    /// Ends a session that no node has enough state to resume. Its client is about to start a new
+    /// one, so the occupants of its rooms are not notified yet.
     pub async fn lose_session(&self, jid: Jid, serial: u64) {
         self.act_until_done(Session::Lost(Named { jid, serial }))
             .await;
     }
 
-    /// Notes which messages a client had confirmed when others ended its session. They must not come
-    /// again, and only this node knows of them. It is tried until the cluster has done it.
+    /// Records which messages a client had acknowledged when its session was closed from elsewhere.
+    /// Only this node knows them, and they must not be redelivered. Retries until the cluster has
+    /// applied the command.
     pub async fn note_received(&self, user: Localpart, messages: Vec<u64>) {
         if !messages.is_empty() {
             let received = Session::Received(Received { user, messages });
@@ -179,7 +181,7 @@ impl Service {
         }
     }
 
-    /// Ends the session of a connection that never learned whether it has one.
+    /// Closes the session, if any, of a connection that never learned the outcome of opening it.
     pub async fn abandon_session(&self, jid: Jid, stream: u64) {
         let state = loop {
             match self.read().await {
@@ -204,16 +206,17 @@ impl Service {
         }
     }
 
-    /// The client has lost its connection, and may come back.
+    /// Marks a session as detached: its client has lost the connection and may resume it
+    /// (XEP-0198).
     ///
     /// # Errors
-    /// The session has ended, or the cluster cannot answer.
+    /// The session has ended, or the cluster is unavailable.
     pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
         let command = Session::Detach { jid, serial };
         self.act_alone(Command::Sessions(command)).await.map(drop)
     }
 
-    /// The client has come back over another connection.
+    /// Resumes a session on a new connection.
     ///
     /// # Errors
     /// As [`Service::detach_session`].
@@ -233,7 +236,7 @@ impl Service {
         self.act_alone(Command::Sessions(command)).await.map(drop)
     }
 
-    /// Says whether the client gets copies of messages (XEP-0280).
+    /// Enables or disables message carbons (XEP-0280) for a session.
     ///
     /// # Errors
     /// As [`Service::detach_session`].
@@ -251,10 +254,10 @@ impl Service {
         self.act_alone(Command::Sessions(command)).await.map(drop)
     }
 
-    /// Tells the others what clients have done of late.
+    /// Replicates the recent activity of sessions.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn touch_sessions(&self, sessions: Vec<Activity>) -> Result<(), ServiceError> {
         self.act_alone(Command::Sessions(Session::Touch(sessions)))
             .await

@@ -1,9 +1,9 @@
-//! Who may call the API: administrators and assistants with their password, or everybody with the
-//! shared secret.
+//! API authentication: administrators and delegated administrators by password, or any caller by
+//! the shared secret.
 //!
-//! Checking a password costs a slow hash. So a password that was right is remembered for a while,
-//! as a digest with a key that only this process has. It counts only while the account still has
-//! the same password and the rights, and is not locked.
+//! Verifying a password costs a slow hash, so a verified password is cached for a while, as an HMAC
+//! under a key that only this process has. A cache entry is valid only while the account has the
+//! same password, still has its permissions, and is not locked.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -28,7 +28,7 @@ use super::{Service, ServiceError};
 
 type Digest = [u8; 32];
 
-/// Passwords that were right a short while ago.
+/// A cache of recently verified passwords.
 #[derive(Debug)]
 pub struct Credentials {
     key: Digest,
@@ -39,7 +39,7 @@ pub struct Credentials {
 
 impl Credentials {
     /// # Errors
-    /// The operating system gives no randomness.
+    /// The operating system's random number generator failed.
     pub fn new(config: &Hashing) -> Result<Self, NoRandomness> {
         Ok(Self {
             key: ids::random_bytes()?,
@@ -66,7 +66,7 @@ impl Credentials {
         })
     }
 
-    /// Remembers a password. If there are too many, all others are forgotten.
+    /// Caches a password. A full cache is cleared first.
     fn remember(&self, digest: Digest, verifier: Verifier) {
         let Ok(mut verified) = self.verified.lock() else {
             return;
@@ -85,11 +85,12 @@ pub fn is_admin(state: &State, jid: &BareJid) -> bool {
     state.properties.is_admin(jid)
 }
 
-/// Somebody who may administer this server.
+/// An administrator or delegated administrator of this server.
 #[derive(Clone, Debug)]
 pub struct Operator {
     pub name: Localpart,
-    /// What an assistant can do. An administrator can do everything.
+    /// The permissions of a delegated administrator; `None` for an administrator, who can do
+    /// everything.
     pub rights: Option<Arc<Rights>>,
 }
 
@@ -105,12 +106,13 @@ impl Operator {
 struct Login<'s> {
     name: Localpart,
     verifier: &'s Verifier,
-    /// `None` if the user may not administer.
+    /// `None` if the user has no administrative access.
     operator: Option<Operator>,
 }
 
 impl Service {
-    /// An administrator or assistant whose account is not locked, at this address.
+    /// The operator with this name, if the account is not locked and has administrative access from
+    /// this address.
     pub fn operator(&self, state: &State, name: &Localpart, from: IpAddr) -> Option<Operator> {
         let user = state.users.get(name)?;
         if state.lockouts.contains(name) {
@@ -138,8 +140,7 @@ impl Service {
         })
     }
 
-    /// Who has this name and password and may administer, if the password was checked a short while
-    /// ago.
+    /// Authenticates an operator against the cache of recently verified passwords.
     pub fn remembered_operator(
         &self,
         state: &State,
@@ -152,10 +153,9 @@ impl Service {
         login.operator.filter(|_| is_remembered)
     }
 
-    /// Who has this name and password and may administer.
+    /// Authenticates an operator by name and password.
     ///
-    /// It takes as long for a name without an account, so that the time does not tell which names
-    /// exist.
+    /// An unknown name takes just as long, so that timing does not reveal which accounts exist.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`]
@@ -181,18 +181,18 @@ impl Service {
         Ok(Some(operator))
     }
 
-    /// Whether a client with this address may call at all.
+    /// Whether this address is on the API's allowlist.
     pub fn allows_address(&self, state: &State, address: IpAddr) -> bool {
         let allowed = API_ALLOWED_IPS.get(state).as_str();
         AddressList::parse(allowed).allows(address)
     }
 
-    /// Whether the API is switched on. Every value but `true` means that it is off.
+    /// Whether the API is enabled. Any value other than `true` disables it.
     pub fn api_enabled(&self, state: &State) -> bool {
         API_ENABLED.get(state)
     }
 
-    /// Whether this is the shared secret. An empty text never is.
+    /// Whether this is the shared secret. An empty string never matches.
     pub fn verify_secret(&self, state: &State, offered: &str) -> bool {
         let secret = API_SECRET.get(state);
         secret.is_some_and(|secret| Secret::new(secret).matches(offered))

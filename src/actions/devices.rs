@@ -1,8 +1,8 @@
-//! Devices of people: the tokens by which clients log in without a password (XEP-0484), and the end
-//! of both.
+//! User devices and their FAST tokens (XEP-0484), with which clients log in without a password:
+//! issuing and revocation.
 //!
-//! Only the cluster can make the text of a token: from its own key, the user, the device, and the
-//! number that the state has.
+//! Only the cluster can compute a token's secret. It is derived from the cluster key, the user, the
+//! device, and the token number in the state.
 
 use std::sync::Arc;
 
@@ -25,11 +25,11 @@ use super::{AuditText, Caller, Service, ServiceError};
 const HOUR: i64 = 60 * 60 * 1000;
 const DAY: i64 = 24 * HOUR;
 
-/// A token with its text.
+/// A token and its secret.
 pub type KnownToken = (Token, Secret);
 
 impl Service {
-    /// For how many milliseconds a new token counts; `None` if clients get none.
+    /// The lifetime of a new token in milliseconds; `None` if no tokens are issued.
     pub fn token_lifetime(&self) -> Option<i64> {
         let state = self.local();
         let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
@@ -37,10 +37,10 @@ impl Service {
             .map(|days| days * DAY)
     }
 
-    /// The tokens of a device. Some may have ended.
+    /// The tokens of a device, possibly including expired ones.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn tokens(
         &self,
         username: &str,
@@ -53,8 +53,9 @@ impl Service {
         Ok(tokens.map(known).collect())
     }
 
-    /// A new token for a device that wants one, or whose token is no longer new. If the directory does
-    /// not show password changes, only a login with the password extends the expiry.
+    /// Issues a token for a device that requests one, or whose token is due for rotation. If the
+    /// directory does not expose password changes, only a login with the password extends the
+    /// expiry.
     pub fn new_token(
         &self,
         username: &str,
@@ -86,7 +87,7 @@ impl Service {
         Some((token, text))
     }
 
-    /// The session that a device had last, if it is still there.
+    /// The device's last session, if it still exists.
     pub fn session_of_device(&self, username: &str, device: Uuid) -> Option<Arc<Session>> {
         let state = self.local();
         let serial = state.devices.get(username, device)?.session;
@@ -94,10 +95,11 @@ impl Service {
         sessions.find(|one| one.serial == serial).cloned()
     }
 
-    /// Notes the login of a device that gets no new session, unless that says nothing new.
+    /// Records the login of a device that opens no new session, unless there is nothing new to
+    /// record.
     ///
     /// # Errors
-    /// Its token has ended meanwhile, or the cluster cannot answer.
+    /// Its token has been revoked or has expired meanwhile, or the cluster is unavailable.
     pub async fn note_device(
         &self,
         user: &Localpart,
@@ -118,10 +120,11 @@ impl Service {
         self.act_alone(command).await.map(drop)
     }
 
-    /// Ends a device of a user, or all: their sessions end, and they need the password again.
+    /// Revokes one device of a user, or all of them. Their sessions are closed, and they need the
+    /// password again.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn end_devices(
         &self,
         caller: &Caller,
@@ -145,7 +148,8 @@ fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
     Secret::new(BASE64URL_NOPAD.encode(&bytes))
 }
 
-/// Whether the state has to know: which tokens count, or that a device is in use.
+/// Whether the login has to be replicated, because it changes which tokens are valid or shows that
+/// the device is in use.
 fn is_news(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -> bool {
     let ends_others = |shown: &Shown| {
         let mut tokens = device.into_iter().flat_map(Device::tokens);

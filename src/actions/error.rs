@@ -1,4 +1,4 @@
-//! Why an action failed. Each protocol words it in its own way.
+//! The errors of the service layer. Each protocol maps them to its own responses.
 
 use crate::base::xml::is_allowed;
 use crate::cluster::Unavailable;
@@ -11,15 +11,15 @@ pub enum ServiceError {
     /// The replicated state refused the command.
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// The input is wrong, whatever the state is.
+    /// The input is invalid regardless of the state.
     #[error(transparent)]
     Invalid(#[from] Invalid),
     #[error(transparent)]
     Unavailable(Unavailable),
-    /// The cluster cannot do now what an operator asks for. The text says why.
+    /// An administrative operation is temporarily impossible. The string says why.
     #[error("{0}")]
     NotNow(String),
-    /// The command costs more than one log entry may.
+    /// The command exceeds the budget of one log entry.
     #[error(transparent)]
     OverBudget(OverBudget),
     /// An input is larger than its limit.
@@ -58,43 +58,42 @@ impl From<Unavailable> for ServiceError {
     }
 }
 
-/// What is wrong with an input. The text is the value as it was given, unless something else is
-/// said.
+/// An input validation error. The string is the offending value, unless documented otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Invalid {
     #[error("{0} is missing")]
     Missing(&'static str),
     #[error("not a legal username: {0}")]
     Username(String),
-    /// It is missing, or has only blanks. The text is the name of the account.
+    /// The password is missing or blank. The string is the account name.
     #[error("no password for {0}")]
     Password(String),
     #[error("the password of {of} has fewer than {least} characters")]
     ShortPassword { least: usize, of: String },
-    /// A property without a key, or with one that is too long. The text is the name of the account.
+    /// A property key is empty or too long. The string is the account name.
     #[error("bad property of {0}")]
     Property(String),
-    /// One request has the same name twice.
+    /// A request contains the same name twice.
     #[error("named twice: {0}")]
     Twice(String),
-    /// The value is the mask that hides the real one. The text is the key of the property.
+    /// The value is the mask that hides the real one. The string is the property key.
     #[error("the mask of {0} is not its value")]
     Masked(String),
     #[error("{what} is longer than {most} characters")]
     TooLong {
         what: &'static str,
         most: usize,
-        /// The user, group or room with this text.
+        /// The user, group or room that the value belongs to.
         of: String,
     },
-    /// A name has a character that XML cannot hold, so clients that use XML could not name it.
+    /// A name contains a character that XML does not allow, so XML clients could not refer to it.
     #[error("{0} has a control character")]
     Unwritable(&'static str),
     #[error("more than {most} {what}")]
     TooMany {
         what: &'static str,
         most: usize,
-        /// The user or contact with so many.
+        /// The user or contact that exceeds the limit.
         of: String,
     },
     #[error("not a JID: {0}")]
@@ -108,16 +107,16 @@ pub enum Invalid {
     Role(String),
     #[error("a group needs a name")]
     GroupName,
-    /// Nobody who can be a member of a group.
+    /// Not a valid member of a group.
     #[error("not a user: {0}")]
     Member(String),
-    /// Nobody who can be an admin of a group.
+    /// Not a valid admin of a group.
     #[error("not a user: {0}")]
     Admin(String),
-    /// An operator asks for something that the cluster never does. The text says why.
+    /// A cluster operation that is refused permanently. The string says why.
     #[error("{0}")]
     Cluster(String),
-    /// What an API key cannot be. The text is the rule.
+    /// An invalid API key definition. The string is the violated rule.
     #[error("{0}")]
     Key(&'static str),
     /// The key of a system property, and a description of its valid values.
@@ -127,16 +126,16 @@ pub enum Invalid {
     ReadOnlyDomain(String),
     #[error("not a subscription: {0}")]
     Subscription(i64),
-    /// What a webhook cannot be. The text is the rule.
+    /// An invalid webhook definition. The string is the violated rule.
     #[error("{0}")]
     Webhook(&'static str),
-    /// What another server had cannot be taken in. The text says why.
+    /// Data from another server cannot be imported. The string says why.
     #[error("{0}")]
     Import(String),
 }
 
 impl Invalid {
-    /// Refuses a name that cannot be written in XML.
+    /// Rejects a name that cannot be represented in XML.
     pub(super) fn if_unwritable(name: &str, what: &'static str) -> Result<(), Self> {
         match name.chars().all(is_allowed) {
             true => Ok(()),
@@ -144,14 +143,14 @@ impl Invalid {
         }
     }
 
-    /// Refuses a text that has more than `most` characters.
+    /// Rejects a string of more than `max` characters.
     pub(super) fn if_longer(
         text: &str,
         most: usize,
         what: &'static str,
         of: &str,
     ) -> Result<(), Self> {
-        // A text has at least as many bytes as characters.
+        // A string has at least as many bytes as characters.
         if text.len() <= most || text.chars().count() <= most {
             return Ok(());
         }

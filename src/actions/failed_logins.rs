@@ -1,5 +1,4 @@
-//! What happens when a login fails, whatever the protocol is: it is counted, and written to the
-//! audit log. After too many the client has to wait.
+//! Failed logins on any protocol: they are counted, audited and, after too many, throttled.
 
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
@@ -17,10 +16,10 @@ use crate::base::line::one_line;
 /// The name of callers with the shared secret in the audit log.
 pub const SECRET_HOLDER: &str = "REST API";
 
-/// How much of the name is noted, in characters.
+/// The maximum length of the name in the audit entry, in characters.
 const NAME_MAX: usize = 64;
-/// How many failed logins this node writes to the audit log in a minute. Its entries stay for ever,
-/// so nobody may fill the disks by guessing from many addresses.
+/// How many failed logins this node audits per minute. Audit entries are long-lived, so guessing
+/// from many addresses must not be able to fill the disks.
 const NOTED_MAX: u32 = 60;
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -31,18 +30,18 @@ pub struct FailedLogins {
     noted: Mutex<Noted>,
 }
 
-/// Those that are in the audit log.
+/// Limits the rate at which failed logins are written to the audit log.
 #[derive(Debug)]
 struct Noted {
     since: Instant,
-    /// How many since then.
+    /// How many were written in the current window.
     count: u32,
-    /// How many others there were since the last one.
+    /// How many were omitted since the last one that was written.
     left_out: u32,
 }
 
 impl Noted {
-    /// Whether the next one is written, and then how many were not.
+    /// If this failure should be written, returns how many were omitted before it.
     fn next(&mut self, is_news: bool) -> Option<u32> {
         if self.since.elapsed() >= MINUTE {
             (self.since, self.count) = (Instant::now(), 0);
@@ -69,7 +68,7 @@ impl FailedLogins {
         }
     }
 
-    /// Counts one. Somebody who tries again and again is written once in each window.
+    /// Counts a failure. Repeated failures of one client are audited once per window.
     fn count(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let is_news = self.throttle.failed(address, name);
         let mut noted = self.noted.lock().unwrap_or_else(PoisonError::into_inner);
@@ -78,15 +77,15 @@ impl FailedLogins {
 }
 
 impl Service {
-    /// For how many seconds a client must wait, because too many logins from its address or with
-    /// this name have failed.
+    /// How many seconds a client must wait because too many logins from its address or for this
+    /// name have failed.
     pub fn login_wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         self.failed_logins.throttle.wait(address, name)
     }
 
-    /// Counts a failed login, and writes it to the audit log. After too many it does neither, and
-    /// tells for how many seconds the client must wait. Without a `name` a secret was wrong. `via`
-    /// is the protocol.
+    /// Counts a failed login and writes it to the audit log. If the client is already throttled, it
+    /// does neither and returns the seconds to wait. `name` is `None` for a wrong shared secret.
+    /// `via` is the protocol.
     pub async fn login_failed(
         &self,
         address: IpAddr,
@@ -101,7 +100,7 @@ impl Service {
         if let Some(left_out) = self.failed_logins.count(address, name) {
             let name = name.unwrap_or(SECRET_HOLDER);
             let noted = self.note_failed_login(name, address, via, left_out).await;
-            // Without a majority the line above has to do.
+            // Without a quorum, the warning above is the only record.
             if let Err(error) = noted {
                 tracing::warn!(%error, "a failed login is not in the audit log");
             }
@@ -109,10 +108,10 @@ impl Service {
         None
     }
 
-    /// Writes to the audit log that a login failed, and how many others before it are not there.
+    /// Audits a failed login, with the number of earlier ones that were omitted.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn note_failed_login(
         &self,
         name: &str,

@@ -1,5 +1,5 @@
-//! What the server tells people by itself: the message of the day whenever they log in, and a welcome
-//! to new accounts (XEP-0133 §4.24 to §4.28). COMPAT(openfire): the properties are those of its plugins.
+//! Server greetings: the message of the day, sent at every login, and the welcome message for new
+//! accounts (XEP-0133 §4.24 to §4.28). COMPAT(openfire): the properties are those of its plugins.
 
 use super::properties::types::{Flag, Text};
 use super::properties::{
@@ -15,7 +15,7 @@ pub enum Greeting {
 }
 
 impl Greeting {
-    /// The properties that switch it on, and that have its text.
+    /// The properties that enable it and hold its text.
     fn properties(self) -> (&'static Property<Flag>, &'static Property<Text>) {
         match self {
             Self::OfTheDay => (&MOTD_ENABLED, &MOTD_MESSAGE),
@@ -28,7 +28,7 @@ impl Greeting {
         [enabled.key, message.key]
     }
 
-    /// Its text, if it is on.
+    /// Its text, if it is enabled.
     pub fn text(self, state: &State) -> Option<String> {
         let (enabled, message) = self.properties();
         let text = message.get(state).filter(|_| enabled.get(state));
@@ -42,7 +42,7 @@ pub fn title(state: &State) -> Option<String> {
 }
 
 impl Service {
-    /// Sets the text of a greeting, and switches it on.
+    /// Sets the text of a greeting and enables it.
     ///
     /// # Errors
     /// As [`Service::set_property`].

@@ -1,4 +1,4 @@
-//! Groups of users.
+//! User groups: definitions, membership and sharing in rosters.
 
 use std::sync::Arc;
 
@@ -9,26 +9,27 @@ use crate::state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
-/// The longest name of a group, in characters.
+/// The maximum length of a group name, in characters.
 pub const NAME_MAX: usize = 50;
-/// The longest description of a group, in characters.
+/// The maximum length of a group description, in characters.
 pub const DESCRIPTION_MAX: usize = 255;
-/// The longest JID of a member, in characters.
+/// The maximum length of a member's JID, in characters.
 pub const MEMBER_MAX: usize = 100;
-/// The longest name of a group in contact lists, in characters: that of every roster group.
+/// The maximum length of a group's display name in rosters, in characters. It is the limit for any
+/// roster group.
 pub const DISPLAY_NAME_MAX: usize = 255;
-/// To how many other groups one can be shown.
+/// The maximum number of other groups that a group can be shared with.
 pub const SHARED_WITH_MAX: usize = 1000;
 /// How much of a list the audit log shows, in characters.
 const SHOWN_MAX: usize = 1000;
 
-/// A group as a client describes it. An update keeps the lists that are `None`.
+/// A group as submitted by a client. An update keeps the lists that are `None`.
 #[derive(Clone, Debug, Default)]
 pub struct Description {
     pub description: Option<String>,
     /// Whether its members see each other in their rosters.
     pub shared: bool,
-    /// Who else sees them. An update keeps this, too, if it is `None`.
+    /// Who else has the members in their roster. An update keeps this, too, if it is `None`.
     pub sharing: Option<Sharing>,
     /// Users by JID or name.
     pub admins: Option<Vec<String>>,
@@ -71,7 +72,7 @@ impl Service {
     }
 
     /// # Errors
-    /// [`Refusal::GroupNotFound`], or the cluster cannot answer.
+    /// [`Refusal::GroupNotFound`], or the cluster is unavailable.
     pub async fn delete_group(&self, caller: &Caller, name: String) -> Result<(), ServiceError> {
         let text = AuditText::new(format!("deleted group {name}"));
         let command = Command::Groups(Group::Delete(name));
@@ -99,8 +100,7 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Makes a user a member of these groups and of no others. Groups of which the user is an admin
-    /// stay.
+    /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
     ///
     /// # Errors
     /// As [`Service::join_groups`].
@@ -176,8 +176,8 @@ impl Service {
         })
     }
 
-    /// Who shall see a group from now on. `None` if that is as it was: then also a cluster accepts the
-    /// definition in which some nodes run a release that knows no such thing.
+    /// The new sharing settings of a group. `None` if they are unchanged, so that the definition is
+    /// also accepted by a cluster in which some nodes run a release without sharing settings.
     async fn new_sharing(
         &self,
         caller: &Caller,
@@ -210,7 +210,7 @@ impl Service {
     }
 }
 
-/// Leaves out what means nothing.
+/// Validates sharing settings, and drops the values that have no effect.
 pub(super) fn check_sharing(name: &str, sharing: &mut Sharing) -> Result<(), Invalid> {
     let title = sharing.display_name.as_deref().unwrap_or_default();
     Invalid::if_unwritable(title, "The display name")?;
@@ -258,7 +258,7 @@ fn details(definition: &Definition) -> Vec<String> {
     lines
 }
 
-/// A list for the audit log. Of a long one it has the first items.
+/// Formats a list for the audit log, truncating a long one.
 fn shortened(items: &[impl AsRef<str>]) -> String {
     let mut text = String::new();
     for (n, item) in items.iter().enumerate() {

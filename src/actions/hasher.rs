@@ -1,4 +1,4 @@
-//! Hashes passwords in a thread pool of its own, because password hashes are slow on purpose.
+//! Hashes passwords on a dedicated thread pool, because password hashes are deliberately slow.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,8 +13,8 @@ use crate::telemetry::metrics::Bound;
 
 use super::ServiceError;
 
-/// How many hashes are returned together at most. Each takes about a millisecond, so none waits
-/// long for the others.
+/// The maximum number of hashes returned in one batch. Each takes about a millisecond, so none
+/// waits long for the others.
 const BATCH_MAX: usize = 16;
 
 /// Hashes and checks passwords.
@@ -31,22 +31,22 @@ pub struct Hasher {
 
 /// Computes a hash.
 type Job = Box<dyn FnOnce() -> Finished + Send>;
-/// Returns the hash to whoever waits for it.
+/// Delivers the hash to the waiting caller.
 type Finished = Box<dyn FnOnce() + Send>;
 
 #[derive(Default)]
 struct Pool {
     jobs: VecDeque<Job>,
-    /// How many threads run or will run. Each ends when it finds no job.
+    /// How many threads are running or starting. Each exits when it finds no job.
     threads: usize,
     /// How many jobs are running.
     running: usize,
-    /// Hashes that will be returned together with others.
+    /// Finished hashes that are held back for the next batch.
     finished: Vec<Finished>,
 }
 
 impl Hasher {
-    /// A pool of threads of this runtime.
+    /// Creates a pool that uses the blocking threads of this runtime.
     pub fn new(runtime: Handle, config: &Hashing) -> Self {
         let threads = config.pool_threads();
         Self {
@@ -57,10 +57,10 @@ impl Hasher {
         }
     }
 
-    /// Makes a verifier with fresh salts.
+    /// Derives a verifier with fresh salts.
     ///
     /// # Errors
-    /// [`ServiceError::Overloaded`], or the operating system gives no randomness.
+    /// [`ServiceError::Overloaded`], or the operating system's random number generator failed.
     pub async fn derive(
         &self,
         password: Secret,
@@ -94,7 +94,7 @@ impl Hasher {
         self.run(move || verifier.verify(password.expose())).await
     }
 
-    /// How many threads there can be.
+    /// The maximum number of threads.
     pub fn threads(&self) -> usize {
         self.threads
     }
@@ -107,7 +107,7 @@ impl Hasher {
         let permit = queue.try_acquire_owned().map_err(|_| full())?;
         let (sender, receiver) = oneshot::channel();
         let job = move || -> Finished {
-            // Nobody needs the hash if the caller has gone.
+            // Skip the hash if the caller has gone away.
             let hash = (!sender.is_closed()).then(work);
             Box::new(move || {
                 drop(permit);
@@ -124,7 +124,7 @@ impl Hasher {
         receiver.await.map_err(|_| closed())
     }
 
-    /// Adds a job to the pool. The answer is whether it needs one more thread.
+    /// Queues a job, and returns whether another thread has to be started.
     fn add(&self, job: Job) -> bool {
         let mut pool = lock(&self.pool);
         pool.jobs.push_back(job);
@@ -142,13 +142,13 @@ fn run_jobs(pool: &Mutex<Pool>) {
         let finished = job();
         let ready = lock(pool).finish(finished);
         ready.into_iter().for_each(|send| send());
-        // Other work of a request is quick. It goes first if it waits for a processor.
+        // The rest of a request's work is quick, so let it run first if it is waiting for a CPU.
         std::thread::yield_now();
     }
 }
 
 impl Pool {
-    /// The next job. Without one the calling thread ends.
+    /// Takes the next job. If there is none, the calling thread must exit.
     fn next(&mut self) -> Option<Job> {
         let job = self.jobs.pop_front();
         if job.is_some() {
@@ -159,9 +159,9 @@ impl Pool {
         job
     }
 
-    /// Holds a hash back until as many are finished as are left. So one half of the commands is
-    /// written to the log while the passwords of the other half are hashed. Returns what can be
-    /// sent now.
+    /// Holds a hash back until as many are finished as remain. That way one half of the commands is
+    /// written to the log while the passwords of the other half are hashed. Returns the hashes to
+    /// deliver now.
     fn finish(&mut self, hash: Finished) -> Vec<Finished> {
         self.finished.push(hash);
         self.running -= 1;
@@ -174,7 +174,8 @@ impl Pool {
     }
 }
 
-/// Every change of the pool is complete, so it is sound even if a thread panicked with the lock.
+/// Ignores poisoning: every update leaves the pool consistent, even if a thread panics while
+/// holding the lock.
 fn lock(pool: &Mutex<Pool>) -> MutexGuard<'_, Pool> {
     pool.lock().unwrap_or_else(PoisonError::into_inner)
 }

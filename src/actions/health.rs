@@ -1,4 +1,4 @@
-//! Whether this node is alive and ready.
+//! Liveness and readiness probes for this node.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -10,9 +10,9 @@ use tokio::runtime::Handle;
 use super::{Service, properties};
 use crate::cluster::verdict::Verdict;
 
-/// How often a watched part is checked.
+/// How often a watched component is checked.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
-/// A part that passes no check for so long is stuck.
+/// A component that passes no check for this long is considered stuck.
 const DEADLINE: Duration = Duration::from_secs(15);
 
 #[derive(Debug)]
@@ -22,10 +22,10 @@ struct Watched {
     last: Arc<AtomicU64>,
 }
 
-/// Notices parts of this node that are stuck.
+/// Detects stuck components of this node.
 ///
-/// Each part does a small piece of work again and again, and the watchdog remembers when it last
-/// did. So an answer depends on no part that may be stuck.
+/// Each component periodically does a small piece of work, and the watchdog records when it last
+/// did. A probe therefore never depends on a component that may be stuck.
 #[derive(Debug)]
 pub struct Watchdog {
     started: Instant,
@@ -40,7 +40,7 @@ impl Default for Watchdog {
 }
 
 impl Watchdog {
-    /// A watched part is stuck if it passes no check for `deadline`.
+    /// A watched component is stuck if it passes no check for `deadline`.
     pub fn new(deadline: Duration) -> Self {
         Self {
             started: Instant::now(),
@@ -49,8 +49,8 @@ impl Watchdog {
         }
     }
 
-    /// Watches a part by running `check` on `runtime`, which is thereby watched too. It ends with
-    /// the runtime, or once `check` answers `false` because the part has ended.
+    /// Watches a component by running `check` on `runtime`, which is thereby watched too. Checking
+    /// stops with the runtime, or when `check` returns `false` because the component has stopped.
     pub fn watch<F: Future<Output = bool> + Send>(
         &self,
         name: &'static str,
@@ -76,7 +76,7 @@ impl Watchdog {
         });
     }
 
-    /// A part that is stuck.
+    /// The name of a stuck component, if any.
     pub fn stuck(&self) -> Option<&'static str> {
         self.stuck_at(self.started.elapsed())
     }
@@ -107,14 +107,14 @@ pub struct Health {
     pub(super) last_verdict: Mutex<Verdict>,
 }
 
-/// What must be so before a node is ready, in the order in which it is checked.
+/// The readiness conditions, in the order in which they are checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Readiness {
-    /// All parts have started.
+    /// All components have started.
     Server,
     /// The node can read the state of its cluster, and has joined it.
     Cluster,
-    /// In Openfire: all plugins have started. Hearth has none, so this is as `Server`.
+    /// In Openfire: all plugins have started. Hearth has none, so this holds once it has started.
     Plugins,
     /// All listeners accept connections.
     Connections,
@@ -130,7 +130,7 @@ impl Readiness {
 }
 
 impl Service {
-    /// Notes that all parts have started.
+    /// Records that all components have started.
     pub fn started(&self) {
         self.health.started.store(true, Ordering::Release);
     }
@@ -140,19 +140,19 @@ impl Service {
         self.config().cluster.listen.is_some()
     }
 
-    /// A part of this node that is stuck.
+    /// The name of a stuck component of this node, if any.
     pub fn deadlocked(&self) -> Option<&'static str> {
         self.health.watchdog.stuck()
     }
 
-    /// A property whose new value counts only after a restart.
+    /// A property whose new value takes effect only after a restart.
     pub fn awaiting_restart(&self) -> Option<&'static str> {
         properties::awaiting_restart(&self.at_start, &self.local())
     }
 
     pub async fn is_ready(&self, what: Readiness) -> bool {
         match what {
-            // The listener of the API opens last, and the request came through it.
+            // The API listener opens last, and this request arrived through it.
             Readiness::Connections => true,
             Readiness::Server => {
                 self.health.started.load(Ordering::Acquire) && !self.parts.cluster.is_draining()
@@ -174,7 +174,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_watchdog_names_a_part_that_is_stuck() {
-        // No machine is so slow. The test asks for a later time instead of waiting.
+        // No machine is this slow. The test queries a later time instead of waiting.
         let deadline = Duration::from_secs(3600);
         let (watchdog, late) = (Watchdog::new(deadline), deadline + Duration::from_millis(1));
         let (checks, seen) = (Arc::new(Semaphore::new(0)), Arc::new(AtomicU64::new(0)));

@@ -12,11 +12,11 @@ use crate::base::worker::{self, Next, RunResult, Task, Worker};
 use crate::state::Command;
 use crate::state::keys::{Command as Change, Key};
 
-/// The names of the keys whose use is not in the log yet. There are no more than there are keys.
+/// The names of the keys whose use is not recorded in the log yet. Bounded by the number of keys.
 pub(super) type UsedKeys = watch::Sender<BTreeSet<String>>;
 
 impl Service {
-    /// Notes that a key is in use, unless that was recorded a short while ago.
+    /// Records that a key is in use, unless that was recorded recently.
     pub fn note_key(&self, (name, key): &NamedKey) {
         if is_due(key) && self.local().nodes.format() >= 2 {
             let insert = |names: &mut BTreeSet<String>| names.insert(name.clone());

@@ -1,4 +1,4 @@
-//! API keys: who has one can do a part of what administrators can do.
+//! API keys: scoped, expiring secrets that grant a subset of the administrator permissions.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -18,10 +18,10 @@ use crate::state::{Authority, Command, State};
 use super::rights::{check, describe};
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
-/// What every key begins with, so that scanners find keys that leak.
+/// The prefix of every key, so that secret scanners can find leaked keys.
 const PREFIX: &str = "hearth_";
 const NAME_MAX: usize = 32;
-/// How long the old secret can count after a rotation.
+/// The maximum time for which the old secret stays valid after a rotation.
 const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
 /// A key with its name.
@@ -52,7 +52,7 @@ impl Service {
         Ok(secret)
     }
 
-    /// Replaces what a key can do.
+    /// Replaces the permissions of a key.
     ///
     /// # Errors
     /// [`Invalid::Key`], or there is no such key.
@@ -70,7 +70,7 @@ impl Service {
         self.act(caller, text, Command::Keys(update)).await
     }
 
-    /// Gives a key another secret, and returns it. The old one counts for this long.
+    /// Gives a key a new secret and returns it. The old one stays valid for `overlap`.
     ///
     /// # Errors
     /// [`Invalid::Key`], or there is no such key.
@@ -113,8 +113,8 @@ impl Service {
         is_valid.then(|| (name.to_owned(), Arc::clone(key)))
     }
 
-    /// Counts a request of a key, at all nodes together. Returns how long the key has to wait, if
-    /// its limit is reached.
+    /// Counts a request against the key's cluster-wide rate limit. Returns the time to wait if the
+    /// limit is reached.
     pub async fn count_request(&self, name: &str, key: &Key) -> Option<Duration> {
         let rate = key.rights.rate?;
         let quota = Quota {
@@ -130,8 +130,8 @@ impl Service {
         Ok(Secret::new(text))
     }
 
-    /// The bytes of a new secret. A retry of a request gets the same ones, since its first answer may
-    /// be lost.
+    /// The bytes of a new secret. A retry with the same idempotency key gets the same bytes, since
+    /// the first response may have been lost.
     pub(super) fn seed(&self, caller: &Caller, what: &[u8]) -> Result<Vec<u8>, ServiceError> {
         let Some(key) = caller.key else {
             let random = random_bytes::<32>();
@@ -144,7 +144,7 @@ impl Service {
     }
 }
 
-/// The assistant who calls, also by a key of his.
+/// The delegated administrator behind a caller, directly or as the creator of its API key.
 fn assistant(caller: &Caller) -> Option<Localpart> {
     match &caller.authority {
         Authority::Assistant(name) => Some(name.clone()),
@@ -155,7 +155,7 @@ fn assistant(caller: &Caller) -> Option<Localpart> {
 fn check_name(name: &str) -> Result<(), Invalid> {
     let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     if name.is_empty() || name.len() > NAME_MAX || name == "self" || !name.chars().all(is_legal) {
-        let rule = "a name has 1 to 32 characters: small letters, digits and -; self is no name";
+        let rule = "a name must have 1 to 32 characters: lowercase letters, digits and -; self is reserved";
         return Err(Invalid::Key(rule));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Locking accounts, so that nobody can log in to them.
+//! Account lockouts, which block all logins to an account.
 
 use crate::base::jid::Localpart;
 use crate::state::Command;
@@ -10,7 +10,7 @@ impl Service {
     /// Locks an account and ends its sessions.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn lock_user(
         &self,
         caller: &Caller,
@@ -25,7 +25,7 @@ impl Service {
     }
 
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn unlock_user(
         &self,
         caller: &Caller,

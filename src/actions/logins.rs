@@ -1,7 +1,7 @@
-//! Passwords, credentials and locks of accounts, for logins of every kind.
+//! User authentication for all protocols: passwords, SCRAM credentials, hash upgrades and lockouts.
 //!
-//! Each login of an XMPP client looks at the newest state: an account, password or lock that another
-//! node has just acknowledged counts here too.
+//! Every XMPP login does a linearizable read, so an account, password or lockout that another node
+//! has just acknowledged applies here too.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,21 +17,21 @@ use super::directory::Verdict;
 use super::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
 use super::{Service, ServiceError};
 
-/// How long a login may take longer because its account gets better keys.
+/// The maximum delay that a hash upgrade may add to a login.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 impl Service {
-    /// The hashes of the SCRAM mechanisms that a client can use, the best one first. They are those
-    /// of the account that it names.
+    /// The hashes of the SCRAM mechanisms to offer a client, strongest first, based on the account
+    /// that it names.
     ///
-    /// There are none for people from the company's directory, since only that knows their passwords.
-    /// Clients mostly try SCRAM alone if it is offered. So it is not offered to a client that does
-    /// not say who it is as long as there is a directory.
+    /// There are none for LDAP directory users, since only the directory knows their passwords.
+    /// Most clients try only SCRAM if it is offered, so while a directory is configured it is not
+    /// offered to a client that names no account.
     pub async fn scram_hashes(&self, name: Option<&str>) -> Vec<ScramHash> {
         let state = match name {
-            // If the newest state cannot be had, the login itself tells so.
+            // If the linearizable read fails, the login itself will report that.
             Some(_) => self.read().await.unwrap_or_else(|_| self.local()),
-            // It is about all accounts, so a moment more or less does not count.
+            // The result depends on all accounts, so a slightly stale state is good enough.
             None => self.local(),
         };
         let is_there = match name {
@@ -53,16 +53,16 @@ impl Service {
         all.into_iter().filter(can_use).collect()
     }
 
-    /// Whether logins can be bound to their TLS connection.
+    /// Whether TLS channel binding is enabled.
     pub fn binds_channels(&self) -> bool {
         CHANNEL_BINDING.get(&self.local())
     }
 
-    /// The credential of an account for a SCRAM mechanism. If there is none, it gets one that no
-    /// password fits.
+    /// The credential of an account for a SCRAM mechanism. If there is none, a decoy that matches
+    /// no password.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn credential(
         &self,
         name: &str,
@@ -77,9 +77,9 @@ impl Service {
         Ok(keys.credential(hash).cloned().unwrap_or_else(nobody))
     }
 
-    /// The keys of an account. For a name that nobody has they are always the same ones on every
-    /// node, look like those of some account, and fit no password. So nobody can try out which names
-    /// exist.
+    /// The SCRAM credentials of an account. An unknown name gets decoy credentials, which are the
+    /// same on every node and every time, resemble those of a real account, and match no password.
+    /// This prevents username enumeration.
     fn keys(&self, state: &State, name: &str) -> Verifier {
         if let Some(user) = state.users.get(name) {
             return user.verifier.clone();
@@ -91,7 +91,7 @@ impl Service {
         }
     }
 
-    /// The account of this name, or the one that stands for it if nobody has the name.
+    /// The account with this name or, for an unknown name, the account that its decoy imitates.
     fn looks_like<'s>(&self, state: &'s State, name: &str) -> Option<&'s Arc<User>> {
         let secret = state.properties.cluster_key().as_bytes();
         let seed = || ScramHash::Sha256.hmac(secret, format!("looks like {name}").as_bytes());
@@ -99,10 +99,10 @@ impl Service {
         own.or_else(|| state.users.any(&seed()))
     }
 
-    /// Whether this is the password of the account. It takes as long if there is no such account.
+    /// Verifies the password of an account. It takes just as long if there is no such account.
     ///
     /// # Errors
-    /// [`ServiceError::Overloaded`], or the cluster cannot answer.
+    /// [`ServiceError::Overloaded`], or the cluster is unavailable.
     pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
         let state = self.read().await?;
         match self.is_password_there(&state, name, &password).await? {
@@ -111,8 +111,8 @@ impl Service {
         }
     }
 
-    /// The same in this state. An account that has weak keys alone gets better ones now that its
-    /// password is known.
+    /// Verifies a password against this state. An account that has only a weak hash gets a hash
+    /// upgrade, since its password is known at this point.
     ///
     /// # Errors
     /// [`ServiceError::Overloaded`]
@@ -143,7 +143,7 @@ impl Service {
         if !keys.has(ScramHash::Sha256) {
             let strengthened = timeout(PATIENCE, self.strengthen(name, keys, password)).await;
             if !matches!(strengthened, Ok(Ok(()))) {
-                tracing::debug!("an account keeps its weak keys until its next login");
+                tracing::debug!("the hash upgrade failed and will be retried at the next login");
             }
         }
         Ok(true)
@@ -173,8 +173,9 @@ impl Service {
             .await
     }
 
-    /// Adds keys for SCRAM-SHA-256 that a client has made of its password (XEP-0480). It has logged in
-    /// with the weak ones, and nothing happens if the account has others by now.
+    /// Adds SCRAM-SHA-256 credentials that a client has derived from its password (XEP-0480). The
+    /// client has logged in with `weak`; nothing happens if the account's credentials have changed
+    /// since.
     pub async fn add_keys(&self, username: &Localpart, weak: &Credential, better: Credential) {
         let state = self.local();
         let old = state.users.get(username).map(|user| user.verifier.clone());
@@ -193,12 +194,12 @@ impl Service {
             timeout(PATIENCE, self.replace_keys(better)).await,
             Ok(Ok(()))
         ) {
-            tracing::debug!("an account keeps its weak keys until its next login");
+            tracing::debug!("the hash upgrade failed and will be retried at the next login");
         }
     }
 
-    /// Whether the account is locked out. Ask after the password: that has brought this node up to
-    /// date.
+    /// Whether the account is locked out. Call it after verifying the password, which brings this
+    /// node up to date.
     pub fn is_locked(&self, name: &Localpart) -> bool {
         self.local().lockouts.contains(name)
     }

@@ -1,4 +1,4 @@
-//! Messages: to everybody, between users, and from node to node.
+//! Messages: server broadcasts, messages between users, and relaying between nodes.
 
 use std::sync::Arc;
 
@@ -19,18 +19,19 @@ use super::{AuditText, Caller, Invalid, Service, ServiceError};
 const NOTED_MAX: usize = 1000;
 
 impl Service {
-    /// Sends a message to everybody who is connected.
+    /// Sends a message to all connected users.
     ///
     /// # Errors
-    /// [`Invalid::Missing`] without a body, or the cluster cannot answer.
+    /// [`Invalid::Missing`] without a body, or the cluster is unavailable.
     pub async fn broadcast(&self, caller: &Caller, body: &str) -> Result<(), ServiceError> {
         self.announce(caller, None, body).await
     }
 
-    /// As [`Service::broadcast`], perhaps with a subject.
+    /// Like [`Service::broadcast`], with an optional subject.
     ///
     /// # Errors
-    /// As [`Service::broadcast`]. While nodes of older releases take part, there can be no subject.
+    /// As [`Service::broadcast`]. A subject is rejected while the cluster has nodes of older
+    /// releases.
     pub async fn announce(
         &self,
         caller: &Caller,
@@ -65,11 +66,11 @@ impl Service {
         Ok(())
     }
 
-    /// Brings messages of a session into the log, in order and in as many entries as the budget requires.
-    /// It retries until the cluster has done it.
+    /// Writes a session's messages to the log, in order and in as many entries as the budget
+    /// requires. Retries until the cluster has applied them.
     ///
     /// # Errors
-    /// They can never get there, or this node has stopped.
+    /// The messages are rejected permanently, or this node has stopped.
     pub async fn send_messages(
         self: Arc<Self>,
         from: Jid,
@@ -87,7 +88,7 @@ impl Service {
             });
             match self.act_repeatedly(command).await {
                 Ok(()) => rest = later,
-                // Somebody has joined since the estimate.
+                // A recipient has joined since the cost was estimated.
                 Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
                 Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
                     self.lease().acquired().await;
@@ -98,8 +99,7 @@ impl Service {
         Ok(())
     }
 
-    /// Reads messages from the archive by their numbers. Those that are not there any more are left
-    /// out.
+    /// Reads messages from the archive by id, skipping those that no longer exist.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails or a message is damaged.
@@ -115,7 +115,7 @@ impl Service {
         read.map_err(ServiceError::internal)?
     }
 
-    /// Sends something to another node, without the log.
+    /// Relays a best-effort message to another node, outside the log.
     ///
     /// # Errors
     /// See [`RelayError`].
@@ -123,12 +123,12 @@ impl Service {
         self.parts.cluster.send(node, content)
     }
 
-    /// Waits until another node cannot be reached.
+    /// Waits until another node is unreachable.
     pub async fn lost(&self, node: Uuid) {
         self.parts.cluster.lost(node).await;
     }
 
-    /// What other nodes send to this one.
+    /// Receives the next messages relayed by other nodes.
     pub async fn receive(&self) -> Option<Delivery> {
         self.parts.cluster.receive().await
     }

@@ -1,4 +1,4 @@
-//! The metrics of the log, the cluster and the state, in the format of Prometheus.
+//! Prometheus metrics for the Raft log, the cluster and the state.
 
 use std::fs;
 use std::path::Path;
@@ -11,8 +11,8 @@ use crate::telemetry::metrics::{self, Page};
 use super::Service;
 
 impl Service {
-    /// Writes all metrics but those of the HTTP server. It reads files, so call it where a thread
-    /// may block.
+    /// Writes all metrics except those of the HTTP server. It reads files, so call it on a thread
+    /// that may block.
     pub fn write_metrics(&self, page: &mut Page) {
         metrics::write(page);
         self.write_raft(page);
@@ -105,7 +105,7 @@ impl Service {
     }
 }
 
-/// The room that is left for this process on the file system of a directory, in bytes.
+/// The disk space available to this process on a directory's file system, in bytes.
 fn free(dir: &Path) -> Option<u64> {
     let found = rustix::fs::statvfs(dir).ok()?;
     found.f_bavail.checked_mul(found.f_frsize)

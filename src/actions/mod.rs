@@ -1,7 +1,8 @@
-//! Everything that can be done with the server. All protocols call it.
+//! The service layer: every operation that the server offers, shared by all protocols.
 //!
-//! An action checks its input, decides everything uncertain (times, ids, salts, defaults), proposes
-//! one command and returns the outcome. It does not know which protocol called it.
+//! An action validates its input, resolves everything nondeterministic (times, ids, salts,
+//! defaults), proposes one command and returns the outcome. It does not know which protocol called
+//! it.
 
 pub mod admin_logins;
 pub mod archive;

@@ -1,4 +1,4 @@
-//! What this node is in the cluster, as Openfire's clients know it.
+//! This node's cluster status, in the terms of Openfire's API.
 
 use std::sync::Arc;
 
@@ -9,10 +9,10 @@ use crate::state::nodes::Member;
 
 use super::Service;
 
-/// The part of a node in its cluster. The senior is the node that has been up longest.
+/// A node's role in its cluster. The senior member is the node that has been up longest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// There is no cluster.
+    /// Clustering is disabled.
     Disabled,
     /// It has not joined yet.
     StartingUp,
@@ -22,7 +22,7 @@ pub enum Standing {
 }
 
 impl Service {
-    /// The node that this is.
+    /// The UUID of this node.
     pub fn own_node(&self) -> Uuid {
         self.parts.node
     }
@@ -34,7 +34,7 @@ impl Service {
         standing(state, self.parts.node)
     }
 
-    /// The nodes of the cluster, the senior first. Without a cluster there is none.
+    /// The nodes of the cluster, in order of seniority. Empty if clustering is disabled.
     pub fn members(&self, state: &State) -> Vec<Arc<Member>> {
         if self.clustered() {
             state.nodes.iter().cloned().collect()

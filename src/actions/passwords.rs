@@ -1,4 +1,4 @@
-//! The rules for new passwords, however they are set.
+//! The password policy, which applies however a password is set.
 
 use crate::base::secrets::Secret;
 
@@ -6,13 +6,13 @@ use super::properties::PASSWORD_MIN_LENGTH;
 use super::{Invalid, Service};
 
 impl Service {
-    /// How many characters a new password must have.
+    /// The minimum length of a new password, in characters.
     pub fn least_password(&self) -> usize {
         PASSWORD_MIN_LENGTH.get(&self.local()).into()
     }
 }
 
-/// The password that is given to an account, if it can be one. Blanks alone are none.
+/// Validates a new password for the account `of`. A blank password counts as missing.
 pub(super) fn checked(given: Option<Secret>, least: usize, of: &str) -> Result<Secret, Invalid> {
     let password = given.filter(|password| !password.is_blank());
     let password = password.ok_or_else(|| Invalid::Password(of.to_owned()))?;

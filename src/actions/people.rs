@@ -1,15 +1,15 @@
-//! Finds people by what others know of them: a part of their name or mail address. Other things are found
-//! by their texts.
+//! Case-insensitive substring search for users by username, full name or email address, and for
+//! other objects by their text fields.
 
 use crate::base::jid::Localpart;
 use crate::state::users::User;
 
-/// What somebody is searched by: all of these words, in small letters.
+/// The lowercased terms of a search. All of them must match.
 #[derive(Clone, Debug)]
 pub struct Words(Vec<String>);
 
 impl Words {
-    /// A text without words fits everybody.
+    /// Splits a query into terms. An empty query matches everything.
     pub fn new(text: &str) -> Self {
         Self(
             text.to_lowercase()
@@ -19,21 +19,21 @@ impl Words {
         )
     }
 
-    /// Whether each word is a part of the user name, the full name or the mail address.
+    /// Whether each term occurs in the username, the full name or the email address.
     pub fn fits(&self, username: &Localpart, user: &User) -> bool {
         let (name, email) = (user.name.as_deref(), user.email.as_deref());
         self.are_in([Some(username.as_ref()), name, email])
     }
 
-    /// Whether each word is a part of one of these texts.
+    /// Whether each term occurs in one of these strings.
     pub fn are_in<const N: usize>(&self, texts: [Option<&str>; N]) -> bool {
         let has = |word: &String| texts.iter().flatten().any(|text| contains(text, word));
         self.0.iter().all(has)
     }
 }
 
-/// Whether a text contains a word in small letters. Millions of texts may be looked at, so those in
-/// ASCII are not copied.
+/// Whether a string contains a lowercase term, ignoring case. Millions of strings may be searched,
+/// so ASCII ones are not copied.
 fn contains(text: &str, word: &str) -> bool {
     if !text.is_ascii() {
         return text.to_lowercase().contains(word);

@@ -1,4 +1,4 @@
-//! What clients keep for themselves on the server.
+//! Private XML storage (XEP-0049).
 
 use crate::base::jid::Localpart;
 use crate::state::Command;
@@ -7,11 +7,10 @@ use crate::state::private::Command as Private;
 use super::{Service, ServiceError};
 
 impl Service {
-    /// Keeps an element of a user under a key, in place of the one before it. It is no business of
-    /// the audit log.
+    /// Stores a user's element under a key, replacing the previous one. Not audited.
     ///
     /// # Errors
-    /// There is no such user, or it has too many elements; or the cluster cannot answer.
+    /// There is no such user, the user has too many elements, or the cluster is unavailable.
     pub async fn set_private(
         &self,
         username: Localpart,

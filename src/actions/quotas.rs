@@ -14,7 +14,7 @@ use crate::state::pubsub::Revision;
 use crate::state::quotas::{self, Quota, QuotaLimits};
 use crate::state::{Command, Context, Refusal, State};
 
-/// The most accounts in a list of the largest consumers.
+/// The maximum number of accounts in a list of the largest consumers.
 pub const TOP_MAX: usize = 1000;
 
 /// One account's use of one quota.

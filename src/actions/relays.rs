@@ -1,8 +1,8 @@
-//! Servers by which clients call each other: STUN finds their addresses, and TURN relays what they say
-//! (XEP-0215).
+//! STUN and TURN servers for calls between clients (XEP-0215): STUN discovers their addresses, and
+//! TURN relays their media.
 //!
-//! They know nobody's password. Each login is made of a secret that they share with this server, as
-//! coturn does it with `use-auth-secret`.
+//! These servers know no user passwords. Temporary credentials are derived from a secret that they
+//! share with this server, as coturn expects with `use-auth-secret`.
 
 use std::time::Duration;
 
@@ -18,14 +18,14 @@ use crate::state::State;
 
 use super::properties::{RELAY_SECRET, RELAY_SERVERS};
 
-/// How long a login is valid at least. A call ends with it.
+/// The minimum lifetime of TURN credentials. A call ends when they expire.
 const VALID: Duration = Duration::from_secs(24 * 3600);
-/// Logins end on the hour, so a client that asks again soon gets the same one.
+/// Credentials expire on the hour, so a client that asks again soon gets the same ones.
 const HOUR: i64 = 3600 * 1000;
 /// The longest username that is used unhashed, in bytes. STUN allows 508 with the timestamp (RFC 8489).
 const USER_ID_MAX: usize = 256;
 
-/// The kinds of servers, their usual ports and transports, and whether they need a login.
+/// The server types, their default ports and transports, and whether they need credentials.
 const KINDS: [(&str, u16, &str, bool); 4] = [
     ("stun", 3478, "udp", false),
     ("stuns", 5349, "tcp", false),
@@ -42,7 +42,7 @@ pub struct Relay {
     pub needs_login: bool,
 }
 
-/// A name and a password for a while.
+/// Temporary TURN credentials.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub username: String,
@@ -50,7 +50,7 @@ pub struct Login {
     pub expires: Timestamp,
 }
 
-/// All relays that clients are told of. Without a secret there are none that need a login.
+/// The servers to advertise to clients. Without a secret, those that need credentials are omitted.
 pub fn relays(state: &State) -> Vec<Relay> {
     let servers = RELAY_SERVERS.get(state);
     let has_secret = RELAY_SECRET.get(state).is_some();
@@ -60,7 +60,7 @@ pub fn relays(state: &State) -> Vec<Relay> {
         .collect()
 }
 
-/// The login of a user for all relays.
+/// A user's credentials for all TURN servers.
 pub fn login(state: &State, user: &Localpart, now: Timestamp) -> Option<Login> {
     let secret = RELAY_SECRET.get(state)?;
     let expires = now.later(VALID).millis();
@@ -85,13 +85,13 @@ fn turn_user_id(user: &str) -> String {
     format!("sha1/{}", HEXLOWER.encode(&Sha1::digest(user)))
 }
 
-/// The first address that is none.
+/// The first invalid URI in a comma-separated list.
 pub fn unreadable(servers: &str) -> Option<&str> {
     let mut servers = servers.split(',').map(str::trim);
     servers.find(|server| !server.is_empty() && parse(server).is_none())
 }
 
-/// Reads an address such as `turn:relay.example.org:3478?transport=tcp`.
+/// Parses a URI such as `turn:relay.example.org:3478?transport=tcp`.
 fn parse(uri: &str) -> Option<Relay> {
     let (kind, rest) = uri.trim().split_once(':')?;
     let (kind, port, transport, needs_login) =
@@ -172,7 +172,7 @@ mod tests {
             state.clone()
         };
         let open = set(RELAY_SERVERS.key, "stun:a.org,turn:a.org");
-        assert_eq!(relays(&open).len(), 1, "nobody could use the other one");
+        assert_eq!(relays(&open).len(), 1, "TURN is unusable without a secret");
         assert!(login(&open, &ann, Timestamp(0)).is_none());
         let state = set(RELAY_SECRET.key, "north");
         assert_eq!(relays(&state).len(), 2);

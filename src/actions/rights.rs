@@ -1,4 +1,4 @@
-//! Who may administer: administrators, and assistants with a part of their rights.
+//! Grants and revokes the permissions of administrators and delegated administrators.
 
 use crate::base::addresses::AddressList;
 use crate::base::clock::Timestamp;
@@ -12,14 +12,14 @@ use crate::state::users::{Command as User, Trust};
 use super::credentials::is_admin;
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
-/// The longest window of a rate, in seconds.
+/// The maximum window of a rate limit, in seconds.
 const WINDOW_MAX: u32 = 86_400;
 
 impl Service {
-    /// Makes a user an administrator, or takes that away.
+    /// Grants or revokes the administrator role.
     ///
     /// # Errors
-    /// The cluster cannot answer, or not all nodes know this command yet.
+    /// The cluster is unavailable, or not all nodes support this command yet.
     pub async fn appoint(
         &self,
         caller: &Caller,
@@ -35,10 +35,10 @@ impl Service {
         self.act(caller, AuditText::new(text), command).await
     }
 
-    /// Makes a user an assistant with these rights, or takes them all.
+    /// Makes a user a delegated administrator with these permissions; `None` revokes them all.
     ///
     /// # Errors
-    /// [`Invalid::Key`], there is no such user, or he is an administrator.
+    /// [`Invalid::Key`], there is no such user, or the user is an administrator.
     pub async fn entrust(
         &self,
         caller: &Caller,
@@ -60,10 +60,10 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Takes the rights of an administrator or assistant from a user.
+    /// Revokes a user's permissions as an administrator or delegated administrator.
     ///
     /// # Errors
-    /// There is no such user, or the cluster cannot answer.
+    /// There is no such user, or the cluster is unavailable.
     pub async fn dismiss(&self, caller: &Caller, name: &Localpart) -> Result<(), ServiceError> {
         match is_admin(&*self.read_for(caller).await?, &self.jid(name)) {
             true => self.appoint(caller, name, false).await,
@@ -73,7 +73,7 @@ impl Service {
 }
 
 /// # Errors
-/// The rule that they break.
+/// The permissions are invalid. The error names the violated rule.
 pub(super) fn check(rights: &Rights) -> Result<(), Invalid> {
     let wrong = |what| Err(Invalid::Key(what));
     if rights.scopes.is_empty() {
@@ -94,7 +94,7 @@ pub(super) fn check(rights: &Rights) -> Result<(), Invalid> {
     if rate.requests == 0 || !(1..=WINDOW_MAX).contains(&rate.seconds) {
         return wrong("a rate has at least one request in 1 to 86400 seconds");
     }
-    // It could make other keys, and use the limit of each.
+    // Such a key could create more keys, each with a rate limit of its own.
     let gives_keys = Scope {
         area: Area::Keys,
         writes: true,
@@ -105,7 +105,7 @@ pub(super) fn check(rights: &Rights) -> Result<(), Invalid> {
     Ok(())
 }
 
-/// For the audit log.
+/// Describes permissions for the audit log.
 pub(super) fn describe(rights: &Rights) -> [String; 3] {
     let scopes: Vec<String> = rights.scopes.iter().map(Scope::to_string).collect();
     let until = rights.expires.map(Timestamp::to_stamp);

@@ -1,4 +1,4 @@
-//! Rosters: the contacts of a user, with those from shared groups.
+//! Rosters: a user's contacts, including those from shared groups.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,9 +15,9 @@ use crate::state::{Command, Refusal, State};
 use super::users::exists;
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
-/// The longest JID of a contact, in characters.
+/// The maximum length of a contact's JID, in characters.
 pub const JID_MAX: usize = 1024;
-/// The longest nickname and the longest name of a roster group, in characters.
+/// The maximum length of a nickname or roster group name, in characters.
 pub const NICKNAME_MAX: usize = 255;
 /// How many roster groups a contact can be in.
 pub const GROUPS_MAX: usize = 100;
@@ -25,29 +25,29 @@ pub const GROUPS_MAX: usize = 100;
 /// The subscription that means "remove this contact".
 pub const REMOVE: i64 = -1;
 
-/// A contact as a client describes it.
+/// A roster item as submitted by a client.
 #[derive(Clone, Debug, Default)]
 pub struct Item {
     pub nickname: Option<String>,
-    /// Groups that only the owner of the roster has.
+    /// Personal roster groups, as opposed to shared groups.
     pub groups: Option<Vec<String>>,
     /// -1 remove, 0 none, 1 to, 2 from, 3 both.
     pub subscription: i64,
 }
 
-/// What an update does to a nickname and groups that it does not name.
+/// What an update does with a nickname or groups that it omits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unnamed {
     Stays,
     Goes,
 }
 
-/// A contact as the owner of the roster sees it.
+/// An effective roster item: the stored contact merged with shared groups.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Seen {
-    /// With the subscription that is in effect.
+    /// The contact, with its effective subscription.
     pub contact: Contact,
-    /// What the shared groups are called that make it a contact.
+    /// The display names of the shared groups that put it in the roster.
     pub through: Vec<Arc<str>>,
 }
 
@@ -60,7 +60,7 @@ pub fn contacts<'s>(
     known.filter_map(|jid| contact(state, owner, &jid).map(|seen| (jid, seen)))
 }
 
-/// Everybody who may be in the list of a user.
+/// All JIDs that may be in a user's roster.
 pub fn known(state: &State, owner: &BareJid) -> Crowd {
     let stored = state.rosters.of(owner.node().unwrap_or_default());
     let stored = stored.map(|(jid, _)| jid.clone()).collect();
@@ -70,7 +70,8 @@ pub fn known(state: &State, owner: &BareJid) -> Crowd {
     })
 }
 
-/// One contact of a user, if it is one. Who only sees the user through a shared group is none.
+/// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
+/// has no item.
 pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<Seen> {
     let name = owner.node().unwrap_or_default();
     let stored = state.rosters.contact(name, contact);
@@ -101,8 +102,8 @@ pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<Seen
     Some(Seen { contact, through })
 }
 
-/// What a contact from a shared group is called, unless the owner chose another name (users.md
-/// §6.1). A user of this server without an account has no name, and is no contact.
+/// The default nickname of a contact from a shared group, used unless the owner chose another. A
+/// local JID without an account has none, and is not listed.
 fn own_name(
     contact: &BareJid,
     local: Option<&Localpart>,
@@ -115,8 +116,8 @@ fn own_name(
     Some(chosen.unwrap_or_else(|| name.as_str().into()))
 }
 
-/// Names what a roster contains now: as long as the version is the same, the roster is. `None` if
-/// that is more than `most` contacts, which takes too long where others wait.
+/// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
+/// `max_items` contacts, because hashing them would hold up other work.
 pub fn version(state: &State, owner: &BareJid, most: usize) -> Option<String> {
     let groups = state.groups.seen_by(Viewer::user(owner));
     if groups.iter().any(|(_, group)| group.len() > most) {
@@ -172,8 +173,8 @@ impl Service {
         self.act(caller, text, Command::Rosters(add)).await
     }
 
-    /// Changes a contact, or removes it if the subscription is [`REMOVE`]. Without an `item` there
-    /// is nothing to change, which is an error.
+    /// Updates a contact, or removes it if the subscription is [`REMOVE`]. A missing `item` is an
+    /// error.
     ///
     /// # Errors
     /// Those of `PUT /users/{username}/roster/{rosterJid}`.
@@ -228,13 +229,12 @@ impl Service {
     }
 }
 
-/// What clients of the roster's owner do. It is no business of the audit log.
+/// Roster changes made by the owner's XMPP clients. They are not audited.
 impl Service {
-    /// Sets the nickname and the groups of a contact, which is added if it is none (RFC 6121 §2.3,
-    /// §2.4).
+    /// Sets the nickname and groups of a contact, adding it if necessary (RFC 6121 §2.3, §2.4).
     ///
     /// # Errors
-    /// Something is too long, or the roster is full; or the cluster cannot answer.
+    /// A value is too long, the roster is full, or the cluster is unavailable.
     pub async fn set_contact(
         &self,
         owner: BareJid,
@@ -257,16 +257,16 @@ impl Service {
     /// Removes a contact, and ends the subscriptions on both sides (RFC 6121 §2.5).
     ///
     /// # Errors
-    /// There is no such contact, or it comes from a shared group; or the cluster cannot answer.
+    /// There is no such contact, it comes from a shared group, or the cluster is unavailable.
     pub async fn drop_contact(&self, owner: BareJid, contact: BareJid) -> Result<(), ServiceError> {
         let remove = Roster::Remove { owner, contact };
         self.act_alone(Command::Rosters(remove)).await.map(drop)
     }
 
-    /// Carries out a presence stanza about a subscription (RFC 6121 §3).
+    /// Processes a presence subscription stanza (RFC 6121 §3).
     ///
     /// # Errors
-    /// A roster is full, or the stanza is too large; or the cluster cannot answer.
+    /// A roster is full, the stanza is too large, or the cluster is unavailable.
     pub async fn change_subscription(
         &self,
         owner: BareJid,
@@ -308,7 +308,7 @@ fn new_contact(jid: Option<String>, item: Item) -> Result<(BareJid, Contact), In
     Ok((jid, contact))
 }
 
-/// What a client wants of a contact.
+/// A validated change to a roster item.
 struct Change {
     nickname: Option<Box<str>>,
     groups: Option<Vec<Box<str>>>,
@@ -339,7 +339,7 @@ impl Change {
     }
 }
 
-/// The roster groups of a contact, each once. A blank name is none.
+/// Validates the roster groups of a contact, dropping duplicates and blank names.
 fn groups(names: Vec<String>, contact: &BareJid) -> Result<Vec<Box<str>>, Invalid> {
     let mut seen = BTreeSet::new();
     let mut groups = Vec::new();
@@ -444,7 +444,7 @@ mod tests {
         assert_eq!(listed(&world, "cyd"), now);
         assert_eq!(listed(&world, "dan"), both);
 
-        // Who has put somebody into the own list learns who sees the own presence.
+        // An explicitly added contact shows the effective subscription from shared groups.
         let entry = Contact::default();
         let (owner, contact) = (jid("bob"), jid("dan"));
         let add = Roster::Add {
@@ -458,7 +458,7 @@ mod tests {
     }
 
     proptest! {
-        /// Two lists never contradict each other, as long as nobody has written anything into one.
+        /// Two users' rosters never contradict each other, as long as neither has stored items.
         #[test]
         fn both_lists_say_the_same(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
             let mut world = World::with_users(&USERS);

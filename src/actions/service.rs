@@ -1,4 +1,5 @@
-//! The service as a whole: what its actions need, and how they read and propose.
+//! The [`Service`] type: its dependencies, and the methods through which actions read state and
+//! execute commands.
 
 use std::sync::Arc;
 
@@ -28,12 +29,12 @@ use super::key_usage::UsedKeys;
 use super::pages::SortCache;
 use super::{AuditText, Caller, Condition, Hasher, Key, ServiceError};
 
-/// What the service is made of.
+/// The components that the service is built on.
 pub struct Dependencies {
     pub proposer: Proposer,
     pub reads: Reads,
     pub cluster: Cluster,
-    /// Figures of Raft.
+    /// Raft metrics.
     pub gauges: Gauges,
     pub ledgers: Arc<dyn LedgerReader>,
     pub archive_index: ArchiveIndex,
@@ -44,14 +45,14 @@ pub struct Dependencies {
     pub domain: Domain,
     /// The host name of this node, for the audit log.
     pub host: String,
-    /// The id of this node since it started.
+    /// The UUID of this node.
     pub node: Uuid,
 }
 
-/// Everything that can be done with the server, through this node.
+/// This node's entry point to all operations of the server.
 pub struct Service {
     pub parts: Dependencies,
-    /// The state when the node started, to tell which changed properties wait for a restart.
+    /// The state when the node started, used to find changed properties that need a restart.
     pub at_start: Arc<State>,
     pub credentials: Credentials,
     pub(super) failed_logins: FailedLogins,
@@ -67,7 +68,7 @@ pub struct Service {
 
 impl Service {
     /// # Errors
-    /// [`ServiceError::Internal`] if the operating system gives no randomness.
+    /// [`ServiceError::Internal`] if the operating system's random number generator fails.
     pub fn new(parts: Dependencies) -> Result<Self, ServiceError> {
         Ok(Self {
             credentials: Credentials::new(&parts.config.hashing).map_err(ServiceError::internal)?,
@@ -99,12 +100,12 @@ impl Service {
         BareJid::new(Some(username), self.domain())
     }
 
-    /// The state of this node as it is now. Others may be ahead.
+    /// This node's local state, which may be stale.
     pub fn local(&self) -> Arc<State> {
         self.parts.reads.local()
     }
 
-    /// A state with every write that was acknowledged before, on any node.
+    /// A linearizable read: the state includes every write previously acknowledged by any node.
     ///
     /// # Errors
     /// [`ServiceError::Unavailable`]
@@ -112,11 +113,11 @@ impl Service {
         Ok(self.parts.reads.linearizable().await?)
     }
 
-    /// Returns `checked`. But if that says that the input is wrong, a refusal of `first` has
+    /// Returns `checked`. If that is a validation error or refusal, a refusal from `first` takes
     /// precedence.
     ///
     /// # Errors
-    /// One of the two, or the cluster cannot answer.
+    /// One of those two errors, or the cluster is unavailable.
     pub(super) async fn refused_first<T>(
         &self,
         caller: &Caller,
@@ -129,15 +130,16 @@ impl Service {
         checked
     }
 
-    /// The key of entity tags, the same on every node.
+    /// The key for computing ETags, which is the same on every node.
     pub fn tag_key(&self) -> TagKey {
         TagKey::new(self.local().properties.cluster_key())
     }
 
-    /// Proposes a command for a caller, with an audit entry, and waits until it is applied here.
+    /// Executes a command with the caller's authority, precondition and idempotency key, and writes
+    /// an audit entry. Waits until this node has applied it.
     ///
     /// # Errors
-    /// The state refuses, or the cluster cannot answer.
+    /// The command is refused, or the cluster is unavailable.
     pub async fn act(
         &self,
         caller: &Caller,
@@ -178,8 +180,9 @@ impl Service {
         Ok(self.write(caller, proposal).await??)
     }
 
-    /// Like [`Service::act_for_reply`], for a command that an audit entry before it covers. It may be
-    /// carried out twice if its answer is lost.
+    /// Executes a command with the caller's authority but without an audit entry, because an
+    /// earlier entry covers it. It has no idempotency key, so a retried request may execute it
+    /// twice.
     ///
     /// # Errors
     /// As [`Service::act`].
@@ -196,7 +199,8 @@ impl Service {
         Ok(self.write(caller, proposal).await??)
     }
 
-    /// Like [`Service::act_alone`], as a part of what a caller does.
+    /// Executes a command with full authority and no audit entry, like [`Service::act_alone`], but
+    /// as part of a caller's request, so that dry runs and jobs intercept it.
     ///
     /// # Errors
     /// As [`Service::act`].
@@ -208,7 +212,7 @@ impl Service {
         self.act_unnoted_once(caller, None, command).await
     }
 
-    /// As [`Service::act_unnoted`], with the outcome remembered under an idempotency key.
+    /// Like [`Service::act_unnoted`], with the outcome recorded under an idempotency key.
     ///
     /// # Errors
     /// As [`Service::act`].
@@ -222,7 +226,7 @@ impl Service {
         Ok(self.write(caller, proposal).await??)
     }
 
-    /// Proposes a command for the node itself, without an audit entry.
+    /// Executes a command on behalf of the node itself, with full authority and no audit entry.
     ///
     /// # Errors
     /// As [`Service::act`].
@@ -231,7 +235,8 @@ impl Service {
         Ok(self.parts.proposer.propose(proposal).await??)
     }
 
-    /// As [`Service::act_alone`], if something is still true when the command is executed.
+    /// Like [`Service::act_alone`], provided that the precondition holds when the command is
+    /// executed.
     ///
     /// # Errors
     /// As [`Service::act`].
@@ -247,21 +252,21 @@ impl Service {
         Ok(self.parts.proposer.propose(proposal).await??)
     }
 
-    /// Proposes a command that does no harm when it is repeated. Its outcome is not remembered, so
-    /// nothing is known of it.
+    /// Executes an idempotent command on behalf of the node. It has no request id, so it may be
+    /// applied more than once and its outcome is unknown.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn act_repeatedly(&self, command: Command) -> Result<(), ServiceError> {
         let proposal = self.proposal(None, None, None, command);
         self.parts.proposer.propose(proposal).await??;
         Ok(())
     }
 
-    /// A proposal whose outcome is remembered for retries.
+    /// A proposal with a request id, under which its outcome is recorded for retries.
     fn remembered(&self, key: Option<Key>, audit: Option<NewEntry>, command: Command) -> Proposal {
-        // Ids that begin with the time keep the remembered requests in order, so that only their
-        // ends change.
+        // Time-ordered ids (UUIDv7) keep the recorded requests sorted, so that the collection
+        // changes only at its ends.
         let (id, fingerprint) = key.map_or_else(
             || (Uuid::now_v7(), None),
             |key| (key.id, Some(key.fingerprint)),

@@ -1,4 +1,4 @@
-//! Chat services: the domains under which chat rooms are.
+//! MUC services: the subdomains that host chat rooms.
 
 use crate::base::jid::Domain;
 use crate::state::services::{Command as Chat, MucService, domain_of, label};
@@ -9,7 +9,7 @@ use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 /// The name of the service that every new cluster has.
 pub const DEFAULT: &str = "conference";
-/// The longest description, in characters.
+/// The maximum length of a description, in characters.
 pub const DESCRIPTION_MAX: usize = 1_000;
 
 /// Creates the default service in a new cluster.
@@ -23,13 +23,13 @@ pub fn seed(server: &Domain) -> Option<Command> {
     Some(Command::Services(Chat::Seed { domain, service }))
 }
 
-/// Whether a new room creates its service if that is missing.
+/// Whether creating a room also creates its service if that is missing.
 pub(super) fn creates_missing(state: &State) -> bool {
     API_CREATE_SERVICES.get(state)
 }
 
 impl Service {
-    /// Creates a chat service. A blank description is none.
+    /// Creates a MUC service. A blank description counts as absent.
     ///
     /// # Errors
     /// Those of `POST /chatservices`.

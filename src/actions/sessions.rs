@@ -1,4 +1,4 @@
-//! Ending the sessions of users.
+//! Administrative closing of user sessions.
 
 use crate::base::jid::{Jid, Localpart};
 use crate::state::Command;
@@ -7,10 +7,11 @@ use crate::state::sessions::Command as Session;
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
 impl Service {
-    /// Ends all sessions of a user for good. A user without sessions, or none at all, is no error.
+    /// Closes all sessions of a user, so that they cannot be resumed. Succeeds if the user has no
+    /// sessions or does not exist.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn kick_user(
         &self,
         caller: &Caller,
@@ -25,10 +26,10 @@ impl Service {
         self.act(caller, text, Command::Sessions(kick)).await
     }
 
-    /// Ends the session of a full JID. It is fine if there is none.
+    /// Closes the session of a full JID. Succeeds if there is none.
     ///
     /// # Errors
-    /// [`Invalid::Jid`] if it is not a full JID, or the cluster cannot answer.
+    /// [`Invalid::Jid`] if it is not a full JID, or the cluster is unavailable.
     pub async fn end_session(&self, caller: &Caller, jid: Jid) -> Result<(), ServiceError> {
         let not_full = || Invalid::Jid(jid.to_string());
         let kick = Session::Kick {

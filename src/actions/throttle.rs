@@ -1,6 +1,6 @@
-//! Limits failed logins, so that nobody can guess passwords.
+//! Throttles failed logins to prevent password guessing.
 //!
-//! Each node counts them by address and by name, in fixed windows of time.
+//! Each node counts failures by address and by name, in fixed time windows.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use crate::config;
 
-/// How much of a name counts, in characters.
+/// How many characters of a name are significant.
 const NAME_MAX: usize = 256;
 
 #[derive(Debug)]
@@ -39,7 +39,7 @@ impl Key {
 }
 
 impl Throttle {
-    /// In `config` a limit of 0 means that there is none.
+    /// A limit of 0 in `config` means unlimited.
     pub fn new(config: &config::Throttle) -> Self {
         let limit = |most: u32| if most == 0 { u32::MAX } else { most };
         Self {
@@ -51,7 +51,7 @@ impl Throttle {
         }
     }
 
-    /// How many seconds a client must wait for the next try, if it must.
+    /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
     pub fn wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
         let failures = self.failures.lock().ok()?;
         let over = |key: &Key, most: u32| {
@@ -63,8 +63,8 @@ impl Throttle {
         over(&Key::Address(address), self.per_address).max(by_name)
     }
 
-    /// Counts a failed login, and tells whether it is the first one from this address or with this
-    /// name. If too many are remembered, the expired ones are forgotten, or else all.
+    /// Counts a failed login, and returns whether it is the first in this window for the address or
+    /// the name. If the table is full, expired entries are evicted, or all if that is not enough.
     pub fn failed(&self, address: IpAddr, name: Option<&str>) -> bool {
         let Ok(mut failures) = self.failures.lock() else {
             return false;

@@ -11,27 +11,27 @@ use crate::state::{Command, Refusal, State};
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError, passwords};
 
-/// The longest username, in characters.
+/// The maximum length of a username, in characters.
 pub const USERNAME_MAX: usize = 64;
-/// The longest display name and mail address, in characters.
+/// The maximum length of a display name or email address, in characters.
 pub const NAME_MAX: usize = 100;
-/// The longest key of a property, in characters.
+/// The maximum length of a property key, in characters.
 pub const KEY_MAX: usize = 100;
 
-/// An account as a client describes it. An update keeps what is `None`.
+/// An account as submitted by a client. An update keeps the fields that are `None`.
 #[derive(Clone, Debug, Default)]
 pub struct Account {
     pub username: Option<String>,
     pub password: Option<Secret>,
-    /// The display name. A blank one is none.
+    /// The display name. A blank one counts as absent.
     pub name: Option<String>,
-    /// The mail address. A blank one is none.
+    /// The email address. A blank one counts as absent.
     pub email: Option<String>,
     /// Keys and values. Either may be missing.
     pub properties: Option<Vec<(Option<String>, Option<String>)>>,
 }
 
-/// A new account that the state can only refuse because it exists.
+/// A validated new account, which the state can refuse only because it already exists.
 struct Checked {
     username: Localpart,
     /// The name as the client wrote it.
@@ -43,10 +43,10 @@ struct Checked {
 }
 
 impl Service {
-    /// Creates all of these accounts, or none.
+    /// Creates these accounts atomically.
     ///
     /// # Errors
-    /// What is wrong with the first bad one.
+    /// The error of the first invalid account.
     pub async fn create_users(
         &self,
         caller: &Caller,
@@ -55,8 +55,8 @@ impl Service {
         self.create_many_users(caller, accounts, || ()).await
     }
 
-    /// Does the same for so many accounts that their passwords take long. `got_on` is called after
-    /// each.
+    /// Like [`Service::create_users`], for batches whose passwords take long to hash. `on_progress`
+    /// is called after each hash.
     ///
     /// # Errors
     /// As [`Service::create_users`].
@@ -76,7 +76,7 @@ impl Service {
             checked.push(account);
         }
         if checked.len() > 1 {
-            // The state would say so only after all passwords are hashed.
+            // Fail early: the state would refuse a duplicate only after all passwords are hashed.
             let state = self.read_for(caller).await?;
             let mut taken = checked.iter();
             if let Some(taken) = taken.find(|account| state.users.contains(&account.username)) {
@@ -117,8 +117,8 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Renames an account with everything that belongs to it, and changes it. The new name is that
-    /// of `account`.
+    /// Renames an account, with all its data, to the username in `account`, and applies the other
+    /// changes.
     ///
     /// # Errors
     /// Those of `PUT /users/{username}`.
@@ -145,10 +145,10 @@ impl Service {
         self.act(caller, text, Command::Users(rename)).await
     }
 
-    /// Deletes an account with everything that belongs to it.
+    /// Deletes an account with all its data.
     ///
     /// # Errors
-    /// [`Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn delete_user(
         &self,
         caller: &Caller,
@@ -173,7 +173,7 @@ impl Service {
         })
     }
 
-    /// Who only tries something needs no hash.
+    /// Hashes a password. A dry run skips the hash.
     async fn verifier(&self, caller: &Caller, password: Secret) -> Result<Verifier, ServiceError> {
         if caller.is_trying() {
             return Ok(Verifier::nobody(DEFAULT_ITERATIONS));
@@ -209,15 +209,15 @@ impl Service {
     }
 }
 
-/// Whether such an account could be new.
+/// Validates a new account.
 ///
 /// # Errors
-/// What is wrong with it. `least` is how many characters a password must have.
+/// The account is invalid. `min_length` is the minimum password length.
 pub(super) fn check(account: &Account, least: usize) -> Result<(), Invalid> {
     Checked::new(account.clone(), least).map(drop)
 }
 
-/// Whether there is such an account.
+/// Checks that the account exists.
 pub(super) fn exists(state: &State, username: &Localpart) -> Result<(), Refusal> {
     match state.users.contains(username) {
         true => Ok(()),
@@ -225,7 +225,7 @@ pub(super) fn exists(state: &State, username: &Localpart) -> Result<(), Refusal>
     }
 }
 
-/// What a blank text does to the old one.
+/// What a blank value does to the stored one.
 #[derive(Clone, Copy)]
 enum Blank {
     Removes,
@@ -242,7 +242,7 @@ impl Blank {
 }
 
 impl Checked {
-    /// `least` is how many characters a password must have.
+    /// `min_length` is the minimum password length.
     fn new(account: Account, least: usize) -> Result<Self, Invalid> {
         let given = account.username.filter(|name| !name.is_empty());
         let given = given.ok_or(Invalid::Missing("username"))?;
@@ -257,7 +257,7 @@ impl Checked {
     }
 }
 
-/// The name of a new account.
+/// Validates the username of a new account.
 fn username(given: &str) -> Result<Localpart, Invalid> {
     let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.into()))?;
     Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;

@@ -1,19 +1,19 @@
-//! vCards: what users publish about themselves.
+//! User vCards (XEP-0054).
 
 use crate::base::jid::Localpart;
 
 use super::{Caller, Service, ServiceError};
 
-/// The largest vCard that users may give themselves, in bytes, since all nodes keep it in memory. An
-/// administrator may set one as large as the body of a request, and clients can read all of it.
+/// The maximum size in bytes of a vCard that users set themselves, since every node keeps it in
+/// memory. An administrator may set one as large as a request body, and clients can read all of it.
 pub const OWN_MAX: usize = 64 * 1024;
 
 impl Service {
-    /// Replaces the vCard of an account. `vcard` is a `vCard` element. The photo in it is the user's
-    /// picture from now on.
+    /// Replaces the vCard of an account. `vcard` is a `vCard` element. Its photo becomes the user's
+    /// avatar.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub async fn set_vcard(
         &self,
         caller: &Caller,
@@ -23,10 +23,10 @@ impl Service {
         self.replace_vcard(caller, username, Some(vcard)).await
     }
 
-    /// Deletes the vCard of an account, if it has one, and its picture.
+    /// Deletes an account's vCard, if any, and its avatar.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn delete_vcard(
         &self,
         caller: &Caller,

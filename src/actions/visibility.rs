@@ -1,4 +1,4 @@
-//! Who may see the presence of whom: by rosters, shared groups and privacy lists.
+//! Presence visibility, as determined by rosters, shared groups and privacy lists.
 
 use std::collections::BTreeSet;
 
@@ -8,14 +8,14 @@ use crate::state::blocks::StanzaKind;
 use crate::state::groups::{Crowd, Viewer};
 use crate::state::sessions::Session;
 
-/// Whether one client may see how available another one is.
+/// Whether the session `watcher` may see the presence of the session `user`.
 pub fn may_see(state: &State, watcher: &Session, user: &Session) -> bool {
     let (one, other) = (&watcher.jid.bare, &user.jid.bare);
     one == other || is_granted(state, one, other) && lists_allow_presence(state, watcher, user)
 }
 
-/// Whether the privacy lists of both sessions let the presence of `user` through to `watcher`. A session
-/// can come from an event or another state: the list that is active in `state` counts.
+/// Whether the privacy lists of both sessions let the presence of `user` through to `watcher`. A
+/// session may come from an event or another state, so its active list is looked up in `state`.
 pub fn lists_allow_presence(state: &State, watcher: &Session, user: &Session) -> bool {
     let allows = |own: &Session, peer: &Session, kind| {
         let has_lists = state
@@ -30,17 +30,17 @@ pub fn lists_allow_presence(state: &State, watcher: &Session, user: &Session) ->
     allows(user, watcher, StanzaKind::PresenceOut) && allows(watcher, user, StanzaKind::PresenceIn)
 }
 
-/// Whether somebody may know when a user is here.
+/// Whether the account `watcher` may see the presence of the account `user`.
 pub fn may_know(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     watcher == user || is_granted(state, watcher, user) && !is_blocked(state, watcher, user)
 }
 
-/// Whether the user has let the watcher see him, or a shared group does.
+/// Whether `watcher` has a presence subscription to `user`, directly or through a shared group.
 pub fn is_granted(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     is_subscribed(state, watcher, user) || state.groups.sees(Viewer::user(watcher), user)
 }
 
-/// Whether the default list of one of the two denies all traffic with the other.
+/// Whether the default privacy list of either user denies all traffic with the other.
 pub fn is_blocked(state: &State, one: &BareJid, other: &BareJid) -> bool {
     let blocks = |by: &BareJid, who: &BareJid| {
         let filter = state.privacy_filter(by, &who.clone().into());
@@ -49,14 +49,14 @@ pub fn is_blocked(state: &State, one: &BareJid, other: &BareJid) -> bool {
     blocks(one, other) || blocks(other, one)
 }
 
-/// What the user's own roster says.
+/// Whether the stored roster of `user` grants `watcher` a presence subscription.
 fn is_subscribed(state: &State, watcher: &BareJid, user: &BareJid) -> bool {
     let name = user.node().unwrap_or_default();
     let entry = state.rosters.contact(name, watcher);
     entry.is_some_and(|entry| entry.subscription.is_seen())
 }
 
-/// Everybody who may see a user, each once; `None` if that could be more than `most` people.
+/// The distinct subscribers to a user's presence; `None` if there could be more than `max`.
 pub fn watchers<'s>(
     state: &'s State,
     user: &'s BareJid,
@@ -81,7 +81,7 @@ pub fn watchers<'s>(
     (watchers.len() <= most).then_some(watchers)
 }
 
-/// Everybody whom a user sees, if they want to be seen.
+/// The contacts whose presence a user is subscribed to, before privacy lists are applied.
 pub fn watched(state: &State, user: &BareJid) -> Crowd {
     let stored = state.rosters.of(user.node().unwrap_or_default());
     let stored = stored.filter(|(_, entry)| entry.subscription.sees());

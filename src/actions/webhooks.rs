@@ -1,4 +1,5 @@
-//! Webhooks: who may have one, and on whose behalf it is told what has changed.
+//! Webhook management: validation, secrets, and the identity under which a webhook reads the change
+//! feed.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -17,30 +18,32 @@ use crate::state::{Authority, Command, Refusal, Reply, State};
 
 use super::{AuditText, Caller, Invalid, Service, ServiceError};
 
-/// What every secret begins with, by Standard Webhooks.
+/// The prefix of every secret, as specified by Standard Webhooks.
 const PREFIX: &str = "whsec_";
 const URL_MAX: usize = 2048;
 const AUTHORIZATION_MAX: usize = 4096;
-/// How long the old secret can count after a rotation.
+/// The maximum time for which the old secret stays valid after a rotation.
 const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
 
-/// Whether a webhook is told what changes.
+/// Whether changes are delivered to a webhook, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
     Active,
-    /// The receiver has said that it is gone.
+    /// The receiver has responded that it is gone.
     Off,
-    /// A backup was restored since, or a node recovered. Somebody has to say from where it goes on.
+    /// Its cursor is from an earlier epoch, before a restore or recovery. An administrator has to
+    /// choose where it resumes.
     OfFormerLife,
-    /// The key or the assistant that made it is gone.
+    /// The API key or delegated administrator that created it is no longer valid.
     Resting,
 }
 
 impl Service {
-    /// Creates a webhook; its number and its secret, which is shown only once.
+    /// Creates a webhook. Returns its id and its secret, which is shown only once.
     ///
     /// # Errors
-    /// [`Invalid::Webhook`], there are too many, or the caller may not read what it is to tell.
+    /// [`Invalid::Webhook`], there are too many webhooks, or the caller may not read the subscribed
+    /// changes.
     pub async fn create_webhook(
         &self,
         caller: &Caller,
@@ -70,11 +73,11 @@ impl Service {
         let created = self.act_for_reply(caller, text, Command::Webhooks(create));
         match created.await? {
             Reply::Number(id) => Ok((id, secret)),
-            _ => Err(ServiceError::internal("a webhook without a number")),
+            _ => Err(ServiceError::internal("the new webhook has no id")),
         }
     }
 
-    /// Replaces what is said of a webhook, and switches it on again.
+    /// Replaces the settings of a webhook and re-enables it.
     ///
     /// # Errors
     /// As [`Service::create_webhook`], or there is no such webhook.
@@ -103,10 +106,11 @@ impl Service {
         self.act(caller, text, Command::Webhooks(update)).await
     }
 
-    /// Gives a webhook another secret, and returns it. The old one signs, too, for this long.
+    /// Gives a webhook a new secret and returns it. Deliveries are also signed with the old one for
+    /// `overlap`.
     ///
     /// # Errors
-    /// There is no such webhook, or the time is too long.
+    /// There is no such webhook, or the overlap is too long.
     pub async fn rotate_webhook(
         &self,
         caller: &Caller,
@@ -140,8 +144,8 @@ impl Service {
         self.position(0).life
     }
 
-    /// The one on whose behalf a webhook reads, with the rights that he has now. `None` if they are
-    /// gone.
+    /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
+    /// `None` if the owner has lost access.
     pub fn reader_for(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
         let Owner {
             name,
@@ -215,13 +219,13 @@ fn named(caller: &Caller, id: u64) -> Named {
 }
 
 /// # Errors
-/// The address cannot be used, or the caller may not read what the webhook is to tell.
+/// The URL is invalid, or the caller may not read the subscribed changes.
 fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
     let url = &settings.url;
     let parsed: Option<Uri> = url.parse().ok().filter(|_| url.len() <= URL_MAX);
     let parsed = parsed.filter(|uri| uri.scheme_str() == Some("https"));
     let host = parsed.as_ref().and_then(Uri::authority);
-    // Whoever sees the webhook would see a password in it.
+    // Anyone who can view the webhook would see a password in its URL.
     let is_plain = host.is_some_and(|host| !host.as_str().contains('@') && !host.host().is_empty());
     if !is_plain {
         let rule = "url begins with https://, names a host, and has neither a user nor a password";

@@ -1,8 +1,8 @@
-//! What becomes of the commands of a caller: they go into the log, are tried on a copy of the state, or
-//! are kept for a job.
+//! Routes a caller's commands: to the log, to a copy of the state for a dry run, or to a recorder
+//! for a job.
 //!
-//! Every write with a caller passes here. So whoever tries something gets the answers and refusals
-//! that he would get if he meant it.
+//! Every write on behalf of a caller passes through here, so a dry run gets the same responses and
+//! refusals as the real request would.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -14,7 +14,7 @@ use crate::state::{
 
 use super::{Caller, Service, ServiceError};
 
-/// A copy of the state for commands that are not meant. All that is tried on it adds up.
+/// A scratch copy of the state for a dry run. Successive commands build on each other.
 #[derive(Debug)]
 pub struct Trial(Mutex<State>);
 
@@ -28,7 +28,7 @@ impl Trial {
         Arc::new(state.clone())
     }
 
-    /// Applies a command as the next log entry would be.
+    /// Applies a command as if it were the next log entry.
     fn apply(&self, proposal: Proposal) -> Result<Outcome, ServiceError> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let entry = LogEntry {
@@ -45,7 +45,7 @@ impl Trial {
     }
 }
 
-/// Keeps the commands of a caller, who does nothing himself.
+/// Records a caller's commands for a job instead of executing them.
 #[derive(Clone, Debug, Default)]
 pub struct Keeper(Arc<Mutex<Vec<Request>>>);
 
@@ -66,7 +66,7 @@ impl Keeper {
         kept.push(request);
     }
 
-    /// All that was kept, in order.
+    /// Takes all recorded commands, in order.
     pub fn take(&self) -> Vec<Request> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut kept)
@@ -74,7 +74,7 @@ impl Keeper {
 }
 
 impl Caller {
-    /// The same caller, whose commands are kept. Each of them seems to be accepted.
+    /// A copy of this caller whose commands are recorded. Each of them appears to succeed.
     #[must_use]
     pub fn keeping(&self) -> (Self, Keeper) {
         let keeper = Keeper::default();
@@ -87,7 +87,7 @@ impl Caller {
         (caller, keeper)
     }
 
-    /// The same caller, who only tries what he does.
+    /// This caller in dry-run mode.
     #[must_use]
     pub fn trying(self, state: &State) -> Self {
         let trial = Some(Arc::new(Trial::new(state)));
@@ -100,8 +100,7 @@ impl Caller {
 }
 
 impl Service {
-    /// The state with all that this caller has done, and with every write that was acknowledged
-    /// before, on any node.
+    /// A linearizable read or, in a dry run, the scratch state with the caller's commands applied.
     ///
     /// # Errors
     /// [`ServiceError::Unavailable`]
@@ -112,7 +111,7 @@ impl Service {
         }
     }
 
-    /// The state of this node, with all that this caller has done.
+    /// This node's local state or, in a dry run, the scratch state.
     pub(super) fn local_for(&self, caller: &Caller) -> Arc<State> {
         match &caller.trial {
             Some(trial) => trial.state(),

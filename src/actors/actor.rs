@@ -1,6 +1,6 @@
 //! The actor that holds one collection.
 //!
-//! It is never restarted: if it fails, the node stops, and applies its log again when it starts.
+//! It is never restarted: if it fails, the node stops and replays its log at the next start.
 
 use std::marker::PhantomData;
 
@@ -35,7 +35,7 @@ impl<C: Collection + Unpin> Handler<Perform<C::Command>> for CollectionActor<C> 
     }
 }
 
-/// Asks for a copy of the collection.
+/// Requests a clone of the collection.
 #[derive(Debug)]
 pub struct Copy<C>(pub PhantomData<C>);
 
@@ -51,7 +51,7 @@ impl<C: Collection + Unpin> Handler<Copy<C>> for CollectionActor<C> {
     }
 }
 
-/// Replaces the collection by one from a snapshot.
+/// Replaces the collection with one from a snapshot.
 #[derive(Debug)]
 pub struct Replace<C>(pub C);
 

@@ -1,4 +1,4 @@
-//! The one order in which the actors get committed entries.
+//! Applies committed entries to the actors, one at a time and in log order.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::state::{Applied, CollectionId, Event, LogEntry, State, Transaction};
 /// The published state, for readers.
 pub type Views = Arc<ArcSwap<State>>;
 
-/// What the actors share.
+/// What applying entries needs: the actors' mailboxes and the published state.
 #[derive(Debug)]
 pub struct ApplyContext {
     mailboxes: Mailboxes,
@@ -26,7 +26,7 @@ pub struct ApplyContext {
     pub marks: Marks,
 }
 
-/// What is applied and not published yet.
+/// Changes that are applied but not yet published.
 #[derive(Debug, Default)]
 struct PendingBatch {
     requests: Requests,
@@ -90,7 +90,7 @@ impl ApplyContext {
         Ok(applied)
     }
 
-    /// The state with everything that is applied.
+    /// The state including applied but unpublished changes.
     async fn state(&self, pending: &PendingBatch, index: u64) -> Result<State, FatalError> {
         let mut state = State::clone(&self.views.load());
         self.mailboxes.copy(&pending.changed, &mut state).await?;
@@ -99,8 +99,8 @@ impl ApplyContext {
         Ok(state)
     }
 
-    /// Readers see the new state before the subscriber gets its events, and the subscriber gets
-    /// them before answers go out.
+    /// Publishes the batch. Readers see the new state before the subscriber gets its events, and
+    /// the subscriber gets them before responses are sent.
     async fn publish(&self, pending: &mut PendingBatch, index: u64) -> Result<(), FatalError> {
         self.views
             .store(Arc::new(self.state(pending, index).await?));
@@ -113,14 +113,14 @@ impl ApplyContext {
         Ok(())
     }
 
-    /// Asks every actor for something, in turn with log entries.
+    /// Health check: makes a round trip to every actor, serialized with log entries.
     pub async fn check(&self) -> Result<(), FatalError> {
         let _turn = self.pending.lock().await;
         let all = CollectionId::ALL.iter().copied().collect();
         self.mailboxes.copy(&all, &mut State::default()).await
     }
 
-    /// Replaces everything by `state`.
+    /// Replaces the whole state with `state`.
     pub async fn replace(&self, state: State) -> Result<(), FatalError> {
         let mut pending = self.pending.lock().await;
         self.mailboxes.replace(&state).await?;

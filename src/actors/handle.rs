@@ -1,6 +1,6 @@
-//! Starts the actors on a thread of their own, and sends them work.
+//! Starts the actors on a dedicated thread and sends them work.
 //!
-//! A message from one actor to the next costs little on one thread, and much between threads.
+//! Messages between actors are cheap on one thread and expensive across threads.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -20,7 +20,7 @@ use crate::state::files::FileHash;
 use crate::state::messages::Erased;
 use crate::state::{Ledger, State};
 
-/// All actors of this node. They end when it is dropped.
+/// All actors of this node. Dropping it stops them.
 #[derive(Debug)]
 pub struct Actors {
     context: Arc<ApplyContext>,
@@ -40,7 +40,7 @@ impl Actors {
             if started.send((mailboxes, actix::System::current())).is_ok()
                 && let Err(error) = runner.run()
             {
-                tracing::error!(%error, "the thread of the actors has ended");
+                tracing::error!(%error, "the actor thread has stopped");
             }
         };
         std::thread::Builder::new()
@@ -61,29 +61,29 @@ impl Actors {
         Arc::clone(&self.context.views)
     }
 
-    /// The states that were marked.
+    /// The pinned snapshots.
     pub fn marks(&self) -> Marks {
         self.context.marks.clone()
     }
 
-    /// Returns the state, and all updates from then on. There is one subscriber: the updates of an
-    /// earlier one end.
+    /// Returns the current state and all later updates. There is only one subscriber: subscribing
+    /// ends the previous subscription.
     ///
-    /// The updates of a log entry are sent before its proposer gets an answer.
+    /// A log entry's updates are sent before its proposer gets a response.
     pub async fn subscribe(&self) -> (Arc<State>, Updates) {
         self.context.subscribe().await
     }
 
-    /// Applies nothing, in its turn. A node is unhealthy if this does not return.
+    /// Health check that queues behind log entries. The node is unhealthy if it does not return.
     ///
     /// # Errors
-    /// An actor is gone.
+    /// An actor has stopped.
     pub async fn check(&self) -> Result<(), FatalError> {
         self.run(|context| async move { context.check().await })
             .await
     }
 
-    /// Runs `work` on the thread of the actors.
+    /// Runs `work` on the actor thread.
     async fn run<T, F>(&self, work: impl FnOnce(Arc<ApplyContext>) -> F) -> Result<T, FatalError>
     where
         T: Send + 'static,
@@ -92,9 +92,9 @@ impl Actors {
         let (done, result) = oneshot::channel();
         let work = work(Arc::clone(&self.context));
         let run = async move {
-            let _ = done.send(work.await); // nobody waits when the node stops
+            let _ = done.send(work.await); // the receiver is dropped on shutdown
         };
-        let gone = || FatalError("the thread of the actors is gone".into());
+        let gone = || FatalError("the actor thread has stopped".into());
         if !self.system.arbiter().spawn(run) {
             return Err(gone());
         }

@@ -1,5 +1,5 @@
-//! Pinned snapshots: the states of some log indexes, which every node keeps for a while. They are used
-//! to compare checksums, and to serve all pages of a list from one state on any node.
+//! Pinned snapshots: the state at certain log indexes, which every node retains for a while. They
+//! are used to compare checksums, and to serve all pages of a list from one state on any node.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -14,7 +14,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const AGE_MAX: Duration = Duration::from_secs(30 * 60);
 /// How far a snapshot may be behind the log, in entries.
 const LAG_MAX: u64 = 200_000;
-/// A new list only shares a younger snapshot, which has nearly all its time left on every node.
+/// A new listing only shares a snapshot younger than this, which has nearly its whole lifetime left
+/// on every node.
 const SHARED_AGE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
@@ -98,7 +99,7 @@ impl Marks {
         accept(found).then(|| Arc::clone(&found.state))
     }
 
-    /// Every change is complete, so the list is sound even if a thread panicked with the lock.
+    /// Ignores poisoning: no change can leave the list half updated.
     fn all(&self) -> MutexGuard<'_, Vec<Snapshot>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,13 +1,13 @@
 //! Applies committed log entries to the replicated state, and publishes the result.
 //!
-//! Each collection is held by an actor, its only writer. Entries go through the actors one after
-//! another, in log order. Readers load the published [`crate::state::State`] and wait for nobody.
+//! Each collection is owned by an actor, its only writer. Entries pass through the actors one at a
+//! time, in log order. Readers load the published [`crate::state::State`] without locking.
 //!
 //! ```text
 //! raft ─ committed entries ─▶ Actors ─▶ one CollectionActor each
 //!                               │
 //!                               ├─▶ Views      the state, for readers
-//!                               └─▶ Updates    events, for the subscriber that tells clients
+//!                               └─▶ Updates    events, for the subscriber that notifies clients
 //! ```
 
 mod actor;

@@ -1,6 +1,6 @@
-//! What Raft needs of the state that it replicates.
+//! The interface between Raft and the replicated state machine.
 //!
-//! With these traits Raft is tested without any real state.
+//! These traits allow testing Raft without the real state.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -18,15 +18,15 @@ use crate::state::messages::Erased;
 #[error("{0}")]
 pub struct FatalError(pub String);
 
-/// The state at one index. It stays the same while more entries are applied.
+/// An immutable view of the state at one log index, unaffected by later entries.
 pub trait FrozenState: Send + 'static {
     /// All records, each with the number of its collection.
     fn records(&self) -> Box<dyn Iterator<Item = (u8, Vec<u8>)> + Send + '_>;
 
-    /// The keys of a ledger that it refers to.
+    /// The range of keys in a table that this state refers to.
     fn ledger_keys(&self, ledger: Ledger) -> Range<u64>;
 
-    /// The messages within these keys that are erased.
+    /// The erased messages within that range.
     fn erased(&self) -> Erased;
 
     /// The messages whose records were overwritten with tombstones.
@@ -34,20 +34,20 @@ pub trait FrozenState: Send + 'static {
         Erased::default()
     }
 
-    /// The keys of [`Ledger::Payloads`] that it really refers to, in order. There may be others
-    /// between them.
+    /// The keys of [`Ledger::Payloads`] that this state actually refers to, in order. The table may
+    /// have unreferenced keys between them.
     fn payloads(&self) -> Vec<u64>;
 
-    /// The files whose bytes it refers to, each once.
+    /// The hashes of the files that this state refers to.
     fn files(&self) -> BTreeSet<FileHash> {
         BTreeSet::new()
     }
 }
 
-/// Learns what became of a batch, on the thread that applies it. So no other thread must wake up
-/// before answers go out. It must not block.
+/// Receives the results of a batch on the thread that applies it, so responses can be sent without
+/// waking another thread. It must not block.
 pub trait BatchObserver: Send + 'static {
-    /// What it returns to the caller of [`Replica::apply_batch`].
+    /// The value returned by [`Replica::apply_batch`].
     type Rest: Send + 'static;
 
     /// The batch is applied, but readers do not see it yet.
@@ -57,11 +57,11 @@ pub trait BatchObserver: Send + 'static {
     fn published(self) -> Self::Rest;
 }
 
-/// The replicated state. Calls come one after another.
+/// The replicated state machine. Calls are never concurrent.
 pub trait Replica: Send + Sync + 'static {
     type FrozenState: FrozenState;
 
-    /// Applies committed entries, and then shows readers the state of the index `upto`.
+    /// Applies committed entries, then publishes the state at index `upto` to readers.
     ///
     /// # Errors
     /// The node must stop.
@@ -72,16 +72,16 @@ pub trait Replica: Send + Sync + 'static {
         observer: O,
     ) -> impl Future<Output = Result<O::Rest, FatalError>> + Send;
 
-    /// The keys of a ledger that the state refers to.
+    /// The range of keys in a table that the state refers to.
     fn ledger_keys(&self, ledger: Ledger) -> Range<u64>;
 
     /// The state that readers see.
     fn freeze(&self) -> Self::FrozenState;
 
-    /// Replaces everything by a snapshot of the state at `index`.
+    /// Replaces the whole state with a snapshot taken at `index`.
     ///
     /// # Errors
-    /// The snapshot is damaged. The node must stop.
+    /// The snapshot is corrupt. The node must stop.
     fn restore(
         &self,
         index: u64,

@@ -1,4 +1,4 @@
-//! The state behind mailboxes is the same as the plain one, and subscribers miss nothing.
+//! The actors produce the same state as applying entries directly, and subscribers miss no event.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use crate::base::formats;
 use crate::state::tests::{arbitrary, name};
 use crate::state::{Event, Proposal, State, nodes, users};
 
-/// Keeps what was applied.
+/// Collects the results of a batch.
 struct Keep(Vec<Applied>);
 
 impl BatchObserver for Keep {
@@ -30,7 +30,7 @@ fn runtime() -> Runtime {
     Builder::new_current_thread().enable_all().build().unwrap()
 }
 
-/// Applies proposals from this index on.
+/// Applies proposals, starting at index `first`.
 async fn apply(actors: &Actors, first: u64, proposals: &[Proposal]) -> Vec<Applied> {
     let entry = |(index, proposal): (u64, &Proposal)| {
         let entry = crate::state::LogEntry::from(proposal.clone());
@@ -134,7 +134,7 @@ fn a_subscriber_learns_that_a_snapshot_has_replaced_the_state() {
         let records: Vec<_> = state.records().map(Ok).collect();
         actors.restore(9, records.into_iter()).await.unwrap();
         let Some(Update::Replaced(replaced)) = updates.recv().await else {
-            panic!("no word of the snapshot");
+            panic!("no update for the snapshot");
         };
         assert_eq!((replaced.index, replaced.users.contains("ann")), (9, true));
         apply(

@@ -1,8 +1,8 @@
-//! A queue of events, from the actors to the task that tells the XMPP clients of this node.
+//! The event queue from the actors to the task that notifies this node's XMPP clients.
 //!
-//! A client must not miss an event. So a full queue drops nothing: the node applies no further log
-//! entries until there is room. The subscriber must therefore never wait for a client, nor for a
-//! log entry of its own, which could not be applied.
+//! Clients must not miss events, so a full queue applies backpressure: the node applies no further
+//! log entries until there is room. The subscriber must therefore never wait for a client, or for a
+//! proposal of its own, which would deadlock.
 
 use std::sync::Arc;
 
@@ -10,15 +10,14 @@ use tokio::sync::mpsc;
 
 use crate::state::{Event, State};
 
-/// How many updates may wait for the subscriber.
 const WAITING_MAX: usize = 64;
 
-/// What the subscriber must know, in log order.
+/// A notification for the subscriber. Delivered in log order.
 #[derive(Debug)]
 pub enum Update {
     /// Log entries were applied.
     Applied {
-        /// What happened, each with its log index. Most entries cause no event.
+        /// The events, each with its log index. Most entries cause none.
         events: Vec<(u64, Event)>,
         /// The state after the last of these entries. The published one may be newer.
         state: Arc<State>,
@@ -34,7 +33,7 @@ pub type Updates = mpsc::Receiver<Update>;
 pub struct Subscriber(Option<mpsc::Sender<Update>>);
 
 impl Subscriber {
-    /// Begins a new queue. The old one ends after what is in it.
+    /// Starts a new queue. The previous one closes once it is drained.
     pub fn subscribe(&mut self) -> Updates {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         self.0 = Some(sender);

@@ -1,4 +1,4 @@
-//! Lists of IP addresses, and the address of a client behind proxies.
+//! IP address lists, and client address resolution behind proxies (`X-Forwarded-For`).
 
 use std::net::IpAddr;
 use std::sync::LazyLock;
@@ -16,8 +16,8 @@ impl AddressList {
     /// Parses addresses and ranges (`10.0.0.0/8`), separated by commas. Spaces and empty entries
     /// are ignored.
     ///
-    /// An invalid entry is kept as [`unreadable`](Self::unreadable) and matches nobody. Otherwise a
-    /// typing error could empty the list, and an empty list allows everybody.
+    /// An invalid entry is kept in [`invalid_entries`](Self::invalid_entries) and matches nothing.
+    /// Otherwise a typo could empty the list, and an empty list allows every address.
     pub fn parse(text: &str) -> Self {
         let mut list = Self::default();
         for entry in text
@@ -33,12 +33,12 @@ impl AddressList {
         list
     }
 
-    /// The entries that are no addresses.
+    /// The entries that could not be parsed.
     pub fn unreadable(&self) -> &[String] {
         &self.unreadable
     }
 
-    /// True if there is no entry, not even an unreadable one.
+    /// True if there is no entry, not even an invalid one.
     pub fn is_empty(&self) -> bool {
         self.networks.is_empty() && self.unreadable.is_empty()
     }
@@ -63,17 +63,17 @@ impl AddressList {
     }
 }
 
-/// Ranges that do not lead to the public internet (the special-purpose registries of IANA), or lead
-/// from IPv6 to any address of IPv4.
+/// Ranges that are not on the public internet (IANA special-purpose registries), or that translate
+/// from IPv6 to arbitrary IPv4 addresses.
 const SPECIAL: &str = "0.0.0.0/8, 10.0.0.0/8, 100.64.0.0/10, 127.0.0.0/8, 169.254.0.0/16, \
     172.16.0.0/12, 192.0.0.0/24, 192.0.2.0/24, 192.88.99.0/24, 192.168.0.0/16, 198.18.0.0/15, \
     198.51.100.0/24, 203.0.113.0/24, 224.0.0.0/3, \
     2001::/23, 2001:db8::/32, 2002::/16, 3fff::/20";
-/// All public addresses of IPv6 are here.
+/// The global unicast range, which contains all public IPv6 addresses.
 const UNICAST: &str = "2000::/3";
 
-/// Whether an address belongs to the public internet. It does not if it is this machine, its network,
-/// a private network, or of a range with a special purpose.
+/// Whether an address is on the public internet, as opposed to a loopback, link-local, private or
+/// other special-purpose address.
 pub fn is_public(address: IpAddr) -> bool {
     static SPECIAL_ONES: LazyLock<[AddressList; 2]> =
         LazyLock::new(|| [SPECIAL, UNICAST].map(AddressList::parse));
@@ -99,13 +99,13 @@ fn network(entry: &str) -> Option<IpNet> {
 pub struct Forwarding {
     /// Proxies whose headers are trusted.
     pub trusted: AddressList,
-    /// Trust the header of any peer. Then lists of allowed addresses protect nothing, so this is
-    /// for closed networks only.
+    /// Trust the header from any peer. This defeats IP allowlists, so it is for closed networks
+    /// only.
     pub trust_anyone: bool,
 }
 
 impl Forwarding {
-    /// Whether this peer may name the address of a client.
+    /// Whether this peer may report a client address.
     pub fn trusts(&self, peer: IpAddr) -> bool {
         self.trust_anyone || self.trusted.contains(peer)
     }
@@ -115,8 +115,8 @@ impl Forwarding {
     /// This is the peer, unless the peer is a trusted proxy. Then it is the last hop that is not
     /// one, or the first if all are. `headers` are the values of the header, in order.
     ///
-    /// The search stops at a hop that is no address: no trusted proxy has checked what is left of
-    /// it.
+    /// The search stops at a hop that is not an address: no trusted proxy has checked the hops to
+    /// its left.
     pub fn client<'a>(
         &self,
         peer: IpAddr,

@@ -1,7 +1,8 @@
 //! Timestamps, and the only code that reads the wall clock.
 //!
-//! The nodes of a cluster agree on the time: it is the median of their clocks. A node whose clock is
-//! wrong goes by that. Otherwise logins and keys would end there, and messages get wrong dates.
+//! Cluster time is the median of the nodes' clocks. A node whose clock is skewed uses cluster time
+//! instead of its own. Otherwise logins and API keys would expire early on that node, and messages
+//! would get wrong timestamps.
 
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -11,18 +12,18 @@ use chrono::{DateTime, SecondsFormat};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// How far the clock of this machine may be from the time of the cluster, in milliseconds.
+/// How far the local clock may differ from cluster time, in milliseconds.
 const TOLERANCE: i64 = 2_000;
 
-/// The time of the cluster when the monotonic clock of this process began, or [`ALONE`]. A step of
-/// the machine's clock does not change it.
+/// Cluster time at the origin of this process's monotonic clock, or [`UNSYNCED`]. A step of the
+/// local clock does not change it.
 static BEGAN: AtomicI64 = AtomicI64::new(ALONE);
 const ALONE: i64 = i64::MIN;
 
-/// How far the clock of this machine is ahead of the time of the cluster, in milliseconds.
+/// How far the local clock is ahead of cluster time, in milliseconds.
 static AHEAD: AtomicI64 = AtomicI64::new(0);
 
-/// Milliseconds on a clock that never jumps. It begins with its first reading.
+/// Milliseconds on a monotonic clock, counted from the first call.
 pub fn monotonic() -> i64 {
     static BEGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
     millis(BEGIN.elapsed())
@@ -32,7 +33,7 @@ fn millis(span: Duration) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Notes what the time of the cluster is at this moment.
+/// Records the current cluster time.
 pub fn agree_on(time: Timestamp) {
     let ahead = Timestamp::of_machine().0.saturating_sub(time.0);
     let before = AHEAD.swap(ahead, Ordering::Relaxed);
@@ -40,19 +41,19 @@ pub fn agree_on(time: Timestamp) {
     match (is_wrong(before), is_wrong(ahead)) {
         (false, true) => tracing::warn!(
             seconds = ahead / 1000,
-            "the clock of this machine is ahead of the other nodes, which decide: set it right, and let it follow a time server"
+            "the local clock differs from cluster time, which is used instead: correct the clock and enable NTP"
         ),
-        (true, false) => tracing::info!("the clock of this machine is right again"),
+        (true, false) => tracing::info!("the local clock is back in sync with cluster time"),
         _ => {}
     }
 }
 
-/// Whether a clock that is so many milliseconds ahead of the cluster is out of tolerance.
+/// Whether an offset from cluster time, in milliseconds, exceeds the tolerance.
 pub fn is_wrong(ahead: i64) -> bool {
     ahead.saturating_abs() > TOLERANCE
 }
 
-/// How far the clock of this machine is ahead of the time of the cluster, in milliseconds.
+/// How far the local clock is ahead of cluster time, in milliseconds.
 pub fn ahead() -> i64 {
     AHEAD.load(Ordering::Relaxed)
 }
@@ -76,7 +77,7 @@ pub fn ahead() -> i64 {
 pub struct Timestamp(pub i64);
 
 impl Timestamp {
-    /// The time of the cluster.
+    /// The current cluster time.
     ///
     /// The replicated state must never call this. Commands carry their time, so that a replay has
     /// the same effect.
@@ -88,7 +89,7 @@ impl Timestamp {
         }
     }
 
-    /// The clock of the machine is the finer one, as long as it is right.
+    /// Prefers the local clock, which is more precise, unless it is skewed.
     fn unless_far_from(self, agreed: Self) -> Self {
         match is_wrong(self.0.saturating_sub(agreed.0)) {
             true => agreed,
@@ -96,7 +97,7 @@ impl Timestamp {
         }
     }
 
-    /// Reads the clock of this machine.
+    /// Reads the local wall clock.
     #[allow(
         clippy::disallowed_methods,
         reason = "this is the one place that reads the wall clock"
@@ -117,12 +118,12 @@ impl Timestamp {
         Duration::from_millis(u64::try_from(self.0).unwrap_or_default())
     }
 
-    /// The time so much later.
+    /// Adds a duration, saturating.
     pub fn later(self, span: Duration) -> Self {
         Self(self.0.saturating_add(millis(span)))
     }
 
-    /// The time so much earlier.
+    /// Subtracts a duration, saturating.
     pub fn earlier(self, span: Duration) -> Self {
         Self(self.0.saturating_sub(millis(span)))
     }

@@ -1,7 +1,7 @@
-//! Where the elements of a stored XML document stand.
+//! Locates the elements of a stored XML document by byte range.
 //!
-//! What clients have stored is handed out as they wrote it. So parts are cut out and put in as text,
-//! and the rest stays as it is.
+//! XML that clients have stored is returned verbatim, so edits splice the text and leave the rest
+//! untouched.
 
 use std::ops::Range;
 
@@ -14,22 +14,22 @@ use super::xml::{Place, escape};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Element {
-    /// As it is written, perhaps with a prefix.
+    /// The qualified name as written, with its prefix if any.
     pub tag: String,
-    /// Without a prefix.
+    /// The local name, without a prefix.
     pub name: String,
     pub namespace: String,
-    /// As they are written, without the default namespace. Values are unescaped.
+    /// Names as written, excluding the default namespace declaration. Values are unescaped.
     pub attributes: Vec<(String, String)>,
-    /// The place of the element in the text.
+    /// The byte range of the whole element.
     pub whole: Range<usize>,
-    /// The place of what is in it; `None` if it has no end tag.
+    /// The byte range of its content; `None` if it is self-closing.
     pub inside: Option<Range<usize>>,
     pub children: Vec<Self>,
 }
 
 impl Element {
-    /// The root of a document; `None` if the text is none.
+    /// Parses a document and returns its root; `None` if it is malformed or has a DTD.
     pub fn parse(text: &str) -> Option<Self> {
         let mut reader = NsReader::from_str(text);
         reader.config_mut().enable_all_checks(true);
@@ -98,7 +98,7 @@ impl Element {
         })
     }
 
-    /// The first element in this one that has this name and the same namespace.
+    /// The first child that has this name and the same namespace as this element.
     pub fn child(&self, name: &str) -> Option<&Self> {
         let is_it = |child: &&Self| child.name == name && child.namespace == self.namespace;
         self.children.iter().find(is_it)
@@ -109,13 +109,13 @@ impl Element {
         found.map(|(_, value)| value.as_str())
     }
 
-    /// What is in the element, as it is written in the text of its document.
+    /// The element's content, as a slice of the document's text.
     pub fn content<'t>(&self, text: &'t str) -> &'t str {
         let inside = self.inside.clone().unwrap_or_default();
         text.get(inside).unwrap_or_default()
     }
 
-    /// The whole element, as it is written there.
+    /// The whole element, as a slice of the document's text.
     pub fn written<'t>(&self, text: &'t str) -> &'t str {
         text.get(self.whole.clone()).unwrap_or_default()
     }

@@ -17,7 +17,7 @@ const ESCAPES: [(char, &str); 10] = [
     ('\\', "5c"),
 ];
 
-/// Escapes a text for use as a localpart. A backslash is escaped only if it would start an escape
+/// Escapes a string for use as a localpart. A backslash is escaped only if it would start an escape
 /// sequence.
 pub fn escape_node(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
@@ -35,7 +35,7 @@ pub fn escape_node(text: &str) -> String {
     escaped
 }
 
-/// The text that was escaped.
+/// Reverses [`escape_node`].
 pub fn unescape_node(node: &str) -> String {
     let mut text = String::with_capacity(node.len());
     let mut rest = node;

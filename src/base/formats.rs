@@ -1,12 +1,12 @@
-//! The formats of what is stored and sent: which ones there are, and how a type tells them apart.
+//! Versioning of the storage and wire formats, and serde helpers for version-dependent fields.
 //!
-//! Postcard writes no names, so the order of fields and variants is the format. Nothing of a format
-//! is ever changed or removed. A later format adds fields and variants, marked with [`Since`]:
+//! Postcard writes no names, so the order of fields and variants is the format. An existing format
+//! is never changed. A later format adds fields and variants, marked with [`Since`]:
 //!
 //! ```text
 //! struct User {
 //!     name: String,
-//!     #[serde(with = "Since::<2>")]              // in format 1 there is none: the default
+//!     #[serde(with = "Since::<2>")]              // absent in format 1: reads as the default
 //!     nickname: Option<String>,
 //! }
 //! enum Command {
@@ -23,7 +23,7 @@ use std::cell::Cell;
 use serde::de::{Deserialize, Deserializer};
 use serde::ser::{Serialize, Serializer};
 
-/// The oldest format that is read.
+/// The oldest readable format.
 pub const OLDEST: u8 = 1;
 
 /// The newest format that is read and written. Tests have one more with the same contents, to test
@@ -31,20 +31,20 @@ pub const OLDEST: u8 = 1;
 pub const NEWEST: u8 = if cfg!(test) { 4 } else { 3 };
 
 thread_local! {
-    /// The format that this thread writes or reads right now.
+    /// The format that this thread is currently encoding or decoding.
     static CURRENT: Cell<u8> = const { Cell::new(NEWEST) };
-    /// The format that a value wanted that could not be written.
+    /// The format required by the last value that could not be encoded.
     static MISSING: Cell<Option<u8>> = const { Cell::new(None) };
 }
 
-/// The format that this thread writes or reads right now.
+/// The format that this thread is currently encoding or decoding.
 pub fn current() -> u8 {
     CURRENT.get()
 }
 
-/// Does something in this format.
+/// Runs `work` with `format` as the current format.
 pub fn within<T>(format: u8, work: impl FnOnce() -> T) -> T {
-    /// Also after a panic, for the thread may go on.
+    /// Restores the previous format, even after a panic, because the thread may keep running.
     struct Before(u8);
     impl Drop for Before {
         fn drop(&mut self) {
@@ -55,12 +55,12 @@ pub fn within<T>(format: u8, work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// The format that the last value needed that this thread could not write.
+/// Takes the format required by the last value that this thread could not encode.
 pub fn take_missing() -> Option<u8> {
     MISSING.take()
 }
 
-/// For serde: marks what `FORMAT` has added.
+/// Serde adapter for fields and variants that were added in `FORMAT`.
 pub struct Since<const FORMAT: u8>;
 
 impl<const FORMAT: u8> Since<FORMAT> {
@@ -72,10 +72,10 @@ impl<const FORMAT: u8> Since<FORMAT> {
         Err(E::custom(format_args!("needs format {FORMAT}")))
     }
 
-    /// Writes a field. An older format has no place for it, so the value must be the default.
+    /// Writes a field. An older format lacks the field, so there the value must be the default.
     ///
     /// # Errors
-    /// The format is older, and the value is another one.
+    /// The current format is older and the value is not the default.
     pub fn serialize<T, S>(value: &T, serializer: S) -> Result<S::Ok, S::Error>
     where
         T: Serialize + Default + PartialEq,
@@ -91,7 +91,7 @@ impl<const FORMAT: u8> Since<FORMAT> {
     /// Reads a field. In an older format it is the default.
     ///
     /// # Errors
-    /// The bytes are damaged.
+    /// The bytes are corrupt.
     pub fn deserialize<'de, T, D>(deserializer: D) -> Result<T, D::Error>
     where
         T: Deserialize<'de> + Default,

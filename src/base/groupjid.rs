@@ -1,14 +1,15 @@
 //! Group JIDs: they name a group where a JID is expected, as in the affiliations of a room.
 //!
 //! The form is `<name in base32hex, lower case, padded with =>@domain/<MD5 of the name in hex>`.
-//! The digest tells a group from a user whose name is also base32hex. It protects nothing.
+//! The digest distinguishes a group from a user whose name is also valid base32hex. It is not a
+//! security measure.
 
 use data_encoding::{BASE32HEX, HEXLOWER};
 use md5::{Digest, Md5};
 
 use super::jid::{BareJid, Domain, Jid, Localpart, Resource};
 
-/// The JID of the group `name` on `domain`. Names of groups are so short that the localpart always
+/// The JID of the group `name` on `domain`. Group names are short enough that the localpart always
 /// fits.
 pub fn encode(name: &str, domain: &Domain) -> Jid {
     // Lower-case base32hex and hex need no preparation.
@@ -17,7 +18,7 @@ pub fn encode(name: &str, domain: &Domain) -> Jid {
     Jid::new(BareJid::new(Some(&localpart), domain), Some(resource))
 }
 
-/// The name of the group, or `None` if this is no group JID.
+/// The name of the group, or `None` if this is not a group JID.
 pub fn decode(jid: &Jid) -> Option<String> {
     let (node, resource) = (jid.node()?, jid.resource.as_deref()?);
     let name = BASE32HEX

@@ -1,12 +1,13 @@
 //! Random ids, salts and secrets.
 //!
-//! Only code above the log may use them. The replicated state gets them inside commands.
+//! The replicated state must stay deterministic, so it never calls these functions: it receives
+//! random values inside commands.
 
 use std::sync::LazyLock;
 
 use uuid::{Builder, Uuid};
 
-/// The operating system gave no random bytes.
+/// The operating system's random number generator failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the operating system gave no random bytes: {0}")]
 pub struct NoRandomness(getrandom::Error);
@@ -20,7 +21,7 @@ const SECRET_ALPHABET: &[u8; 62] =
 /// Random bytes for salts and nonces.
 ///
 /// # Errors
-/// The operating system gives none.
+/// The random number generator failed.
 pub fn random_bytes<const N: usize>() -> Result<[u8; N], NoRandomness> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).map_err(NoRandomness)?;
@@ -30,12 +31,12 @@ pub fn random_bytes<const N: usize>() -> Result<[u8; N], NoRandomness> {
 /// A random (version 4) UUID.
 ///
 /// # Errors
-/// The operating system gives no random bytes.
+/// The random number generator failed.
 pub fn random_uuid() -> Result<Uuid, NoRandomness> {
     Ok(Builder::from_random_bytes(random_bytes()?).into_uuid())
 }
 
-/// The id of this process. Every start of a node has another one.
+/// The id of this process. It changes every time a node starts.
 pub fn process() -> Uuid {
     static PROCESS: LazyLock<Uuid> = LazyLock::new(Uuid::new_v4);
     *PROCESS
@@ -44,15 +45,15 @@ pub fn process() -> Uuid {
 /// Random salts for a password verifier.
 ///
 /// # Errors
-/// The operating system gives no random bytes.
+/// The random number generator failed.
 pub fn random_salts() -> Result<[[u8; 16]; 2], NoRandomness> {
     Ok([random_bytes()?, random_bytes()?])
 }
 
-/// A random text of [`SECRET_LENGTH`] letters and digits, about 95 bits.
+/// A random string of [`SECRET_LENGTH`] letters and digits, about 95 bits.
 ///
 /// # Errors
-/// The operating system gives no random bytes.
+/// The random number generator failed.
 pub fn random_secret() -> Result<String, NoRandomness> {
     let mut secret = String::with_capacity(SECRET_LENGTH);
     while secret.len() < SECRET_LENGTH {

@@ -2,7 +2,8 @@
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
 
-/// The Unix milliseconds of a day, or of a day with a time in this format. The default zone is UTC.
+/// Parses a date, or a date with a time in the format `time_format`, to Unix milliseconds. The
+/// default zone is UTC.
 pub fn parse_iso(text: &str, time: &str) -> Option<i64> {
     if let Ok(date) = DateTime::parse_from_str(text, &format!("%Y-%m-%dT{time}%#z")) {
         return Some(date.timestamp_millis());

@@ -1,4 +1,4 @@
-//! Text of others that has to stay on one line, such as a name in the audit log.
+//! Escapes untrusted text that must stay on one line, such as a name in the audit log.
 
 /// The text with line breaks and other control characters escaped: `\n`, `\u{7f}`.
 pub fn one_line(text: String) -> String {
@@ -7,7 +7,7 @@ pub fn one_line(text: String) -> String {
     })
 }
 
-/// The text with all characters escaped that are odd.
+/// The text with every character escaped for which `needs_escape` is true.
 pub fn escaped(text: String, is_odd: impl Fn(char) -> bool) -> String {
     if !text.contains(&is_odd) {
         return text;

@@ -1,4 +1,5 @@
-//! What every layer uses: JIDs and names, ids, secrets, the clock, XML, threads, and workers.
+//! Primitives shared by every layer: JIDs and names, ids, secrets, the clock, XML, threads and
+//! workers.
 
 pub mod addresses;
 pub mod clock;

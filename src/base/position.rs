@@ -1,8 +1,8 @@
-//! Positions in the log as clients see them: `k3f9x2-1048612`.
+//! Log positions as API clients see them: `k3f9x2-1048612`.
 //!
-//! The first part names the life of the cluster, which ends when somebody restores a backup or
-//! recovers one node of it. So nothing of a former life passes for one of this. Within a life, the
-//! greater index is the later one.
+//! The first part is the cluster's epoch. Restoring a backup or recovering from a single node
+//! starts a new epoch, so an older position is never mistaken for a current one. Within an epoch, a
+//! greater index is later.
 
 use std::fmt;
 use std::str::FromStr;
@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 const LIFE: usize = 6;
 
-/// The life of a cluster.
+/// A cluster epoch: a short digest of the cluster id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Life([u8; LIFE]);
 
@@ -33,7 +33,7 @@ impl fmt::Display for Life {
     }
 }
 
-/// A place in the log.
+/// A position in the Raft log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     pub life: Life,
@@ -44,7 +44,7 @@ pub struct Position {
 }
 
 impl Position {
-    /// What comes later is greater.
+    /// A sort key: later positions compare greater.
     pub fn order(&self) -> (u64, u32) {
         (self.index, self.event.unwrap_or(u32::MAX))
     }
@@ -60,7 +60,7 @@ impl fmt::Display for Position {
     }
 }
 
-/// The text is no position.
+/// The string is not a valid position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadPosition;
 
@@ -88,7 +88,7 @@ impl FromStr for Position {
     }
 }
 
-/// A number as it is written here: without a sign.
+/// Parses a decimal number, rejecting a sign.
 fn number<T: FromStr>(text: &str) -> Result<T, BadPosition> {
     let digits = text.bytes().all(|byte| byte.is_ascii_digit());
     let number = text.parse().ok().filter(|_| digits);

@@ -20,13 +20,13 @@ pub enum Area {
     Audit,
     Cluster,
     Keys,
-    /// Everything at once, with all secrets.
+    /// A full backup, including all secrets.
     #[serde(serialize_with = "Since::<2>::unit")]
     Backup,
-    /// All data of a person: to read it, and to erase it.
+    /// Export and erasure of all of a user's personal data.
     #[serde(serialize_with = "Since::<2>::unit")]
     Privacy,
-    /// What users and programs publish, such as bookmarks.
+    /// What users and API clients publish, such as bookmarks.
     #[serde(serialize_with = "Since::<2>::unit")]
     PubSub,
 }
@@ -48,7 +48,7 @@ impl Area {
         (Self::PubSub, "pubsub"),
     ];
 
-    /// Whether there is anything to write. Nobody restores a backup through the API.
+    /// Whether the area has a write scope. Backups cannot be restored through the API.
     pub fn is_writable(self) -> bool {
         self != Self::Backup
     }
@@ -67,7 +67,7 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// Who can write can also read.
+    /// Write access implies read access.
     pub fn includes(self, other: Self) -> bool {
         self.area == other.area && (self.writes || !other.writes)
     }

@@ -3,7 +3,8 @@
 use super::jid::{BareJid, Jid};
 use super::xml::{Place, escaped};
 
-/// An invitation of the room itself, or of an occupant (XEP-0045 §7.8.2), without `from` and `to`.
+/// A mediated invitation from the room itself or from an occupant (XEP-0045 §7.8.2), without `from`
+/// and `to`.
 ///
 /// An empty reason and a blank password are left out.
 pub fn invitation(
@@ -30,7 +31,7 @@ pub fn invitation(
     )
 }
 
-/// A message of the server, without `from` and `to`.
+/// A message from the server, without `from` and `to`.
 pub fn note(text: &str) -> String {
     let text = escaped(text, Place::Text);
     format!("<message><body>{text}</body></message>")

@@ -1,4 +1,4 @@
-//! What this process asks of the operating system: ports, and threads with an actix system.
+//! Operating system helpers: TCP listeners, uptime, and threads that run an actix system.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -9,19 +9,18 @@ use std::time::Duration;
 use actix_web::rt::System;
 use rustix::time::{ClockId, clock_gettime};
 
-/// How many connections may wait to be accepted. When a node dies, its clients come to the others
-/// all at once. The kernel drops those that find no room, and they try again only after a second.
+/// The listen backlog. When a node dies, its clients reconnect to the others all at once. The
+/// kernel drops connections that overflow the backlog, and those retry only after a second.
 const BACKLOG: i32 = 1024;
 
-/// Where the system keeps the certificates that it trusts, by distribution.
+/// Paths of the system CA bundle on common distributions.
 pub const TRUSTED_CERTIFICATES: [&str; 3] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/cert.pem",
 ];
 
-/// How long this machine is up. Unlike [`std::time::Instant`], it counts the time that the machine
-/// was suspended.
+/// The machine's uptime. Unlike [`std::time::Instant`], it includes time spent suspended.
 pub fn uptime() -> Duration {
     #[cfg(target_os = "linux")]
     const CLOCK: ClockId = ClockId::Boottime;
@@ -39,7 +38,8 @@ pub fn uptime() -> Duration {
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     let listen = || {
         let listener = TcpListener::bind(address)?;
-        // The standard library lets 128 wait. The second call changes that number alone.
+        // The standard library uses a backlog of 128. Calling `listen` again changes only the
+        // backlog.
         rustix::net::listen(&listener, BACKLOG)?;
         Ok(listener)
     };

@@ -1,6 +1,6 @@
-//! Parses the texts that name a user.
+//! Parses references to users.
 //!
-//! There is one rule for each place, so that all endpoints agree.
+//! There is one rule for each context, so that all endpoints agree.
 
 use super::groupjid;
 use super::jid::{BadJid, BareJid, Domain, Jid, Localpart};
@@ -74,7 +74,7 @@ pub enum Reference {
 /// a name.
 ///
 /// # Errors
-/// The text is empty, or has one `@` and is no JID.
+/// The text is empty, or has one `@` and is not a valid JID.
 pub fn reference(text: &str) -> Result<Reference, BadJid> {
     if text.is_empty() {
         return Err(BadJid::Empty);
@@ -86,8 +86,8 @@ pub fn reference(text: &str) -> Result<Reference, BadJid> {
     Ok(groupjid::decode(&jid).map_or_else(|| Reference::Jid(jid.into_bare()), Reference::Group))
 }
 
-/// The JID for a name in the lists of a room that is no group. With a dot it is a domain, otherwise
-/// a local user.
+/// The JID for an entry in a room's affiliation lists that does not name a group. With a dot it is
+/// a domain, otherwise a local user.
 ///
 /// # Errors
 /// The name is not valid.

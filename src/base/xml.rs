@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-/// Where text stands, which decides what has to be escaped.
+/// The context that text is written in, which determines what must be escaped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
     Text,
@@ -26,7 +26,7 @@ pub fn escape(out: &mut String, text: &str, place: Place) {
     out.push_str(&text[written..]);
 }
 
-/// The same as a text of its own.
+/// Like [`escape`], but returns a new string.
 pub fn escaped(text: &str, place: Place) -> String {
     let mut out = String::with_capacity(text.len());
     escape(&mut out, text, place);
@@ -41,9 +41,9 @@ pub fn escaped_len(text: &str, place: Place) -> usize {
     })
 }
 
-/// The characters that cannot stand as they are, and what to write for each.
+/// The characters that cannot be written literally, each with its replacement.
 fn replacements(text: &str, place: Place) -> impl Iterator<Item = (Range<usize>, &'static str)> {
-    // Letters need no closer look, and most text consists of them.
+    // Fast path: most text consists of letters, which never need escaping.
     let candidates = text.bytes().enumerate();
     let candidates = candidates.filter(|(_, byte)| *byte <= b'>' && *byte != b' ' || *byte == 0xef);
     candidates.filter_map(move |(at, byte)| {
@@ -52,8 +52,8 @@ fn replacements(text: &str, place: Place) -> impl Iterator<Item = (Range<usize>,
     })
 }
 
-/// What to write for the character that begins with `byte`, and its width, if it cannot stand as it
-/// is. Readers turn white space in an attribute into spaces, so it is escaped, too.
+/// The width and replacement of the character that begins with `byte`, if it cannot be written
+/// literally. Parsers normalise white space in an attribute to spaces, so it is escaped too.
 #[inline]
 fn replacement(byte: u8, rest: &[u8], place: Place) -> Option<(usize, &'static str)> {
     let replacement = match (byte, place) {

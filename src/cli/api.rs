@@ -1,4 +1,4 @@
-//! `hearth api`: any request to the API, with the login that the other commands use.
+//! `hearth api`: sends a raw API request, authenticated like the other commands.
 
 use std::path::PathBuf;
 
@@ -12,19 +12,20 @@ use super::output::Output;
 use super::place::Place;
 use super::{Failure, prompt};
 
-/// Sends a request to the API and prints the answer.
+/// Send a request to the API and print the response.
 ///
-/// `hearth api GET /openapi.json` describes what there is, and /hearth/v1/openapi.json the rest.
+/// `hearth api GET /openapi.json` describes the Openfire API, and /hearth/v1/openapi.json describes
+/// Hearth's own.
 #[derive(Args, Debug)]
 pub struct Api {
     /// GET, POST, PUT or DELETE.
     method: String,
-    /// Such as /users/mira. What begins with /hearth/ or /plugins/ is a whole path.
+    /// Request path, such as /users/mira. Paths that start with /hearth/ or /plugins/ are absolute.
     path: String,
-    /// Send this file, in XML or JSON; - for standard input.
+    /// Request body, in XML or JSON; - for standard input.
     #[arg(long, short, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Change nothing, but say whether it would be done.
+    /// Validate the request without changing anything.
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -34,9 +35,9 @@ pub struct Api {
 impl Api {
     pub fn run(self) -> Result<(), Failure> {
         let method = Method::from_bytes(self.method.to_uppercase().as_bytes())
-            .map_err(|_| format!("{:?} is no method", self.method))?;
+            .map_err(|_| format!("{:?} is not an HTTP method", self.method))?;
         let path = match &self.path {
-            path if !path.starts_with('/') => return Err("the path begins with a slash".into()),
+            path if !path.starts_with('/') => return Err("the path must start with a slash".into()),
             path if path.starts_with("/hearth/") || path.starts_with("/plugins/") => path.clone(),
             path => format!("{}{path}", Base::Openfire.path()),
         };

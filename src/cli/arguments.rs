@@ -1,5 +1,5 @@
-//! Makes the arguments of a command from its endpoint: the names in the path, the parameters of the
-//! query, and the fields of the entity.
+//! Derives a command's clap arguments from its API endpoint: path parameters, query parameters and
+//! entity fields.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -14,29 +14,29 @@ use crate::rest::routes::{Endpoint, Parameter, Takes};
 
 use super::verb::{Care, Form, Verb};
 
-/// Ids of arguments that are no names of the API.
+/// Ids of the arguments that do not come from the API.
 pub const FILE: &str = "-file";
 pub const YES: &str = "-yes";
 pub const CONFIRM: &str = "-confirm";
 pub const TRY: &str = "-try";
 
-/// What an option for a field takes.
+/// The type of value that a field's option takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Text,
     Number,
     Switch,
-    /// A file with a password.
+    /// A file that contains a password.
     Password,
-    /// Texts, one for each time the option is there.
+    /// A repeatable string.
     List,
-    /// `KEY=VALUE`, one for each time the option is there.
+    /// A repeatable `KEY=VALUE`.
     Properties,
-    /// Who sees whose presence, in words.
+    /// A roster subscription state, by name.
     Subscription,
 }
 
-/// The words for `subscriptionType`, from 0.
+/// The names of the `subscriptionType` values, indexed by number.
 pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 
 /// A field of an entity.
@@ -44,7 +44,7 @@ pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
 pub struct Field {
     pub key: String,
     pub kind: Kind,
-    /// In the singular for lists.
+    /// The option's name, which is singular for lists.
     name: String,
     about: String,
 }
@@ -55,7 +55,7 @@ static SCHEMAS: LazyLock<HashMap<&'static str, Value>> = LazyLock::new(|| {
 });
 
 impl Verb {
-    /// The fields that the user can give, named ones first.
+    /// The entity fields that the user can set.
     pub fn fields(&self) -> Vec<Field> {
         let entity = match self.target.route().map(|(_, endpoint)| endpoint.takes) {
             Some(Takes::Entity(name) | Takes::Bulk(name)) => SCHEMAS.get(name),
@@ -71,7 +71,7 @@ impl Verb {
             .collect()
     }
 
-    /// The ids of the arguments without dashes, in order.
+    /// The ids of the positional arguments, in order.
     pub fn positional(&self) -> Vec<&'static str> {
         let in_path = self
             .target
@@ -138,7 +138,7 @@ impl Verb {
 fn field(key: &str, schema: &Value) -> Option<Field> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let kind = match (schema["type"].as_str()?, schema["format"].as_str()) {
-        // The server knows times better than a person.
+        // Timestamps are set by the server.
         _ if key.ends_with("Date") => return None,
         ("integer", _) if key == "subscriptionType" => Kind::Subscription,
         ("integer", _) => Kind::Number,
@@ -164,7 +164,7 @@ fn field(key: &str, schema: &Value) -> Option<Field> {
 }
 
 fn named(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
-    // The path names the thing, and the body its new name.
+    // In a rename, the path has the old name and the body the new one.
     let is_new = field.is_some() && all.contains(&format!("{{{id}}}").as_str());
     let name = if is_new {
         "NEW-NAME".to_owned()
@@ -181,7 +181,7 @@ fn named(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
     }
 }
 
-/// What the help calls an argument.
+/// An argument's value name in the help.
 fn placeholder(id: &'static str) -> String {
     let name = match id.trim_matches(['{', '}']) {
         "username" => "user",
@@ -223,7 +223,7 @@ fn option(field: &Field, form: Form) -> Arg {
         Kind::List => {
             let more = match form {
                 Form::New | Form::Filled(_) => "can be repeated",
-                Form::Changed(_) => "can be repeated, and replaces all; empty for none",
+                Form::Changed(_) => "can be repeated; replaces the whole list, and an empty value clears it",
             };
             arg.value_name("NAME")
                 .action(ArgAction::Append)
@@ -241,18 +241,19 @@ fn option(field: &Field, form: Form) -> Arg {
         Kind::Subscription => arg
             .long("subscription")
             .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
-            .help("Who sees whose presence"),
+            .help("Presence subscription state"),
     }
 }
 
-/// The parameters that have an option. The other ones of lists are for programs.
+/// The query parameters that get an option. The remaining pagination parameters are for API
+/// clients.
 pub fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
     let is_for_people = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
     let pages = endpoint.pages().filter(is_for_people);
     endpoint.query.iter().chain(pages)
 }
 
-/// The id of a query parameter: another one than that of a field with the same name.
+/// The argument id of a query parameter, distinct from that of a field with the same name.
 pub fn query_id(name: &str) -> String {
     format!("?{name}")
 }
@@ -297,14 +298,14 @@ fn file(is_needed: bool) -> Arg {
         .value_name("FILE")
         .value_parser(value_parser!(PathBuf))
         .required(is_needed)
-        .help("Send this file as it is, in XML or JSON; - for standard input")
+        .help("Send this XML or JSON file as the request body; - for standard input")
 }
 
 pub fn dry_run() -> Arg {
     Arg::new(TRY)
         .long("dry-run")
         .action(ArgAction::SetTrue)
-        .help("Change nothing, but say whether it would be done")
+        .help("Validate the request without changing anything")
 }
 
 fn yes() -> Arg {
@@ -312,7 +313,7 @@ fn yes() -> Arg {
         .long("yes")
         .short('y')
         .action(ArgAction::SetTrue)
-        .help("Do it without a question")
+        .help("Do not ask for confirmation")
 }
 
 fn confirm() -> Arg {
@@ -320,7 +321,7 @@ fn confirm() -> Arg {
         .long("confirm")
         .value_name("NAME")
         .action(ArgAction::Append)
-        .help("Do it without a question: the name again, for each")
+        .help("Confirm without a prompt by repeating the name (once for each name)")
 }
 
 /// `--natural-name` for `naturalName`, `--can-anyone-discover-jid` for `canAnyoneDiscoverJID`.

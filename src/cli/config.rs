@@ -14,11 +14,11 @@ use super::{Failure, say};
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Check a file, and the certificates that it names. Errors name the line and the key.
+    /// Validate a configuration file and its certificates. Errors name the line and the key.
     ///
-    /// Run it as the user of the service: only then it finds files that this user cannot read.
+    /// Run it as the service user, so that it detects files which that user cannot read.
     Check {
-        /// The file.
+        /// Configuration file (TOML).
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
@@ -60,7 +60,7 @@ fn check_trusted_certificates(config: &Config) -> Result<(), String> {
     Ok(())
 }
 
-/// The user of the service, if root asks and the configuration names a key.
+/// The service user, if root runs the check and the configuration names a private key file.
 fn other_reader(config: &Config) -> Option<String> {
     config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled)?;
     let owner = std::fs::metadata(&config.data_dir).ok()?.uid();

@@ -1,6 +1,6 @@
-//! Contexts: clusters that the command line knows by name, with their addresses and credentials.
+//! Storage of contexts: named clusters with their addresses and credentials.
 //!
-//! Each is a file that only its owner can read.
+//! Each context is a file that only its owner can read.
 
 use std::fs::{self, DirBuilder, OpenOptions};
 use std::io::{self, Write};
@@ -13,15 +13,15 @@ use super::client::Address;
 use super::{Failure, Status, refusal};
 
 const ENDING: &str = ".toml";
-/// Beside the contexts; it has the name of the one in use.
+/// The file that holds the name of the current context.
 const IN_USE: &str = "context";
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Context {
-    /// Asked in this order.
+    /// Tried in this order.
     pub addresses: Vec<String>,
-    /// The API secret, or a key.
+    /// The API secret or an API key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
     /// An administrator, instead of a secret.
@@ -36,7 +36,7 @@ pub struct Context {
 
 impl Context {
     /// # Errors
-    /// An address is none.
+    /// An address is invalid.
     pub fn parsed(&self) -> Result<Vec<Address>, Failure> {
         self.addresses
             .iter()
@@ -58,7 +58,7 @@ impl Contexts {
         let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
         let config = set("XDG_CONFIG_HOME").map(PathBuf::from);
         let config = config.or_else(|| Some(PathBuf::from(set("HOME")?).join(".config")));
-        let config = config.ok_or("HOME is not set, so there is no place for contexts")?;
+        let config = config.ok_or("HOME is not set, so the directory for contexts is unknown")?;
         Ok(Self {
             dir: config.join("hearth"),
         })
@@ -73,14 +73,14 @@ impl Contexts {
                 .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
         if !is_good {
             return Err(
-                format!("{name:?}: a context has letters, digits, -, _ and . in its name").into(),
+                format!("{name:?}: a context name can contain only letters, digits, -, _ and .").into(),
             );
         }
         Ok(self.dir.join("contexts").join(format!("{name}{ENDING}")))
     }
 
     /// # Errors
-    /// There is none of this name, or its file is damaged.
+    /// The context does not exist, or its file is corrupt.
     pub fn read(&self, name: &str) -> Result<Context, Failure> {
         let file = self.file(name)?;
         let text = fs::read_to_string(&file).map_err(|error| match error.kind() {
@@ -89,15 +89,15 @@ impl Contexts {
             }
             _ => format!("{}: {error}", file.display()).into(),
         })?;
-        // The message of the library would show the line, which may have the secret.
+        // The TOML error would quote the line, which may contain the secret.
         let damaged = |_| format!("{} is damaged", file.display()).into();
         toml::from_str(&text).map_err(damaged)
     }
 
-    /// Writes a context, whole or not at all.
+    /// Writes a context atomically.
     ///
     /// # Errors
-    /// The disk failed.
+    /// An I/O error occurred.
     pub fn write(&self, name: &str, context: &Context) -> Result<(), Failure> {
         let file = self.file(name)?;
         self.save(&file, &toml::to_string(context)?)
@@ -119,7 +119,7 @@ impl Contexts {
     }
 
     /// # Errors
-    /// There is none of this name.
+    /// The context does not exist.
     pub fn remove(&self, name: &str) -> Result<(), Failure> {
         self.read(name)?;
         fs::remove_file(self.file(name)?)?;
@@ -147,14 +147,14 @@ impl Contexts {
         Ok(names)
     }
 
-    /// The context that counts when no other is named.
+    /// The current context, which is used unless another is named.
     pub fn in_use(&self) -> Option<String> {
         let name = fs::read_to_string(self.dir.join(IN_USE)).ok()?;
         Some(name.trim().to_owned()).filter(|name| !name.is_empty())
     }
 
     /// # Errors
-    /// There is none of this name, or the disk failed.
+    /// The context does not exist, or an I/O error occurred.
     pub fn select(&self, name: &str) -> Result<(), Failure> {
         self.read(name)?;
         self.save(&self.dir.join(IN_USE), &format!("{name}\n"))

@@ -1,4 +1,4 @@
-//! `hearth context`: which clusters there are, and which one is meant.
+//! `hearth context`: manages contexts and selects the current one.
 
 use std::path::PathBuf;
 
@@ -22,13 +22,13 @@ pub struct Command {
 enum Verb {
     /// List the contexts.
     List,
-    /// Add a context, or replace it. Asks for the API secret, or for the password of --user.
+    /// Add or replace a context. Prompts for the API secret, or for the password of --user.
     Add(Add),
-    /// Use a context when no other is named.
+    /// Make a context the default.
     Use { name: String },
     /// Show a context without its secrets.
     Show { name: String },
-    /// Ask each address of a context whether it answers.
+    /// Check that each address of a context responds.
     Test { name: String },
     /// Remove a context.
     Remove { name: String },
@@ -37,7 +37,7 @@ enum Verb {
 #[derive(Debug, Args)]
 struct Add {
     name: String,
-    /// URLs of the nodes, or of a balancer. The next is asked if one cannot answer.
+    /// URLs of the nodes or of a load balancer. They are tried in order.
     #[arg(required = true, value_name = "URL")]
     urls: Vec<String>,
     /// Log in as this administrator instead of with the API secret.
@@ -46,7 +46,7 @@ struct Add {
     /// File with the API secret or the password; - for standard input.
     #[arg(long, alias = "password-file", value_name = "FILE")]
     secret_file: Option<PathBuf>,
-    /// Certificates in PEM to trust instead of the system's, for https.
+    /// CA certificates (PEM) to trust for HTTPS instead of the system's.
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
 }
@@ -119,7 +119,7 @@ fn list(contexts: &Contexts, output: &Output) -> Result<(), Failure> {
     output.list(rows.as_bytes(), &columns)
 }
 
-/// Fails if no address answers.
+/// Fails if no address responds.
 fn test(context: &Context, output: &Output) -> Result<(), Failure> {
     let mut rows = Vec::new();
     let mut failed = None;

@@ -1,30 +1,30 @@
-//! Why a command ends without success, and the exit status that says so to scripts.
+//! Command-line errors and their exit statuses.
 
 use std::process::ExitCode;
 
-/// One line for the user. A [`Refusal`] in it decides the exit status, which else is 1.
+/// A one-line error for the user. A [`Refusal`] determines the exit status; otherwise it is 1.
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// The exit statuses of commands that ask a node.
+/// The exit statuses of commands that call the API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
     Failed = 1,
-    /// Something is missing on the command line.
+    /// The command line is incomplete.
     Usage = 2,
-    /// What is named is not there.
+    /// The named object does not exist.
     NotFound = 3,
-    /// The credentials are missing, wrong or not enough.
+    /// The credentials are missing, wrong or insufficient.
     NotAllowed = 4,
-    /// No node could answer. The same command may succeed later.
+    /// No node was available. The same command may succeed later.
     Unavailable = 5,
-    /// It exists already, or has changed meanwhile.
+    /// The object already exists, or was changed concurrently.
     Conflict = 6,
-    /// The command was done, and has found that not all is well.
+    /// The command ran, and found the cluster unhealthy.
     Unwell = 7,
 }
 
 impl Status {
-    /// What the status of an answer means.
+    /// Maps an HTTP status code.
     pub const fn of_http(status: u16) -> Self {
         match status {
             404 => Self::NotFound,
@@ -43,7 +43,7 @@ pub struct Refusal {
     pub text: String,
 }
 
-/// A failure with an exit status of its own.
+/// A failure with a specific exit status.
 pub fn refusal(status: Status, text: impl Into<String>) -> Failure {
     let text = text.into();
     Refusal { status, text }.into()

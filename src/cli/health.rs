@@ -1,4 +1,4 @@
-//! `hearth health`: asks a node for its health, for container probes.
+//! `hearth health`: liveness and readiness checks for container probes.
 
 use std::time::Duration;
 
@@ -25,20 +25,20 @@ pub struct Health {
     part: Option<Part>,
 }
 
-/// A part of the two checks.
+/// An individual liveness or readiness check.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum Part {
-    /// Live: every part of the node goes on.
+    /// Liveness: no part of the node is stalled.
     Deadlock,
-    /// Live: no changed property waits for a restart.
+    /// Liveness: no changed property is waiting for a restart.
     Properties,
-    /// Ready: the server has started and is not drained.
+    /// Readiness: the server has started and is not drained.
     Server,
-    /// Ready: the node can answer for its cluster.
+    /// Readiness: the node can serve requests for its cluster.
     Cluster,
-    /// Ready: every addition has started.
+    /// Readiness: every optional component has started.
     Plugins,
-    /// Ready: every listener accepts connections.
+    /// Readiness: every listener accepts connections.
     Connections,
 }
 
@@ -69,13 +69,13 @@ impl Health {
         };
         let answer = match &self.url {
             Some(url) => asked(Address::parse(url)?),
-            // A node that is starting has no socket yet, but answers on its port.
+            // A starting node has no Unix socket yet, but responds on its port.
             None => match place::socket_here().map(Address::Socket).map(&asked) {
                 Some(Ok(answer)) => Ok(answer),
                 _ => asked(Address::parse(place::DEFAULT_URL)?),
             },
         };
-        // Probes of containers know 0 and 1 alone.
+        // Container probes expect only the exit statuses 0 and 1.
         let checked = answer.and_then(Answer::success);
         checked.map(drop).map_err(|error| error.to_string().into())
     }

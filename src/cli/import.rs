@@ -1,4 +1,4 @@
-//! `hearth import`: moves in from another server.
+//! `hearth import`: migrates data from another server.
 
 use std::fs::File;
 use std::io::Read;
@@ -22,45 +22,45 @@ use super::{Failure, prompt, say};
 
 pub const TAKE: Target = post("/import").own();
 const PROPERTY: Target = get("/system/properties/{propertyKey}");
-/// The media type of a line of JSON for each thing.
+/// The media type of newline-delimited JSON.
 const LINES: &str = "application/x-ndjson";
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Takes over accounts with their passwords, contacts, groups, rooms and messages.
+/// Import accounts with their passwords, rosters, groups, rooms and messages.
 ///
-/// DUMP is what pg_dump or mysqldump write of Openfire's database, its folder embedded-db, or
-/// accounts as XEP-0227 has them, which Prosody and ejabberd write. It may be packed with gzip.
-/// Whatever the cluster has already stays as it is, so the same import can be repeated, and goes on
-/// where it was interrupted.
+/// DUMP is a pg_dump or mysqldump of Openfire's database, Openfire's embedded-db directory, or an
+/// XEP-0227 export from Prosody or ejabberd. It may be compressed with gzip. Existing data in the
+/// cluster is left unchanged, so you can repeat an import, and an interrupted one resumes.
 #[derive(Args, Debug)]
 pub struct Import {
-    /// A file of pg_dump or mysqldump, the folder embedded-db, or a file or folder of XEP-0227.
+    /// A pg_dump or mysqldump file, an embedded-db directory, or an XEP-0227 file or directory.
     #[arg(value_name = "DUMP")]
     dump: PathBuf,
-    /// Change nothing, but say what would come over, what would not, and what to decide before.
-    /// The exit status is 1 if there is something to decide.
+    /// Report what would be imported, what would be skipped and what needs a decision, without
+    /// changing anything. The exit status is 1 if a decision is needed.
     #[arg(long)]
     check: bool,
-    /// Compare the dump with the cluster, too. The exit status is 1 if they differ.
+    /// Also compare the dump with the cluster. The exit status is 1 if they differ.
     #[arg(long, requires = "check")]
     against_cluster: bool,
-    /// Openfire's conf/security.xml, which newer installations need to read passwords.
+    /// Openfire's conf/security.xml, which newer installations need to decrypt passwords.
     #[arg(long, value_name = "FILE")]
     security_xml: Option<PathBuf>,
-    /// Take only these parts: users, contacts, groups, rooms, messages (that wait), history,
-    /// settings.
+    /// Import only these parts: users, contacts, groups, rooms, messages (offline messages),
+    /// history, settings.
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     only: Vec<Part>,
-    /// Leave out these parts.
+    /// Skip these parts.
     #[arg(long, value_name = "PART,…", value_delimiter = ',')]
     without: Vec<Part>,
-    /// Replace accounts, groups and all else here that differ from the dump.
+    /// Overwrite existing accounts, groups and other data that differ from the dump.
     #[arg(long, conflicts_with = "check")]
     replace: bool,
-    /// Let programs go on with the API secret of the old server. Clients may still know it.
+    /// Keep the old server's API secret for existing API clients. End-user clients may still know
+    /// it.
     #[arg(long)]
     api_access: bool,
-    /// Go on although something should be decided before.
+    /// Import even if the report lists open decisions.
     #[arg(long, conflicts_with = "check")]
     yes: bool,
     #[command(flatten)]
@@ -79,7 +79,7 @@ impl Import {
             let done = self.deliver(&client, dump)?;
             self.show_done(&done)?;
             return match done.kinds.values().any(|tally| tally.refused > 0) {
-                true => Err("not everything could come over; all the rest has".into()),
+                true => Err("some items were rejected; everything else was imported".into()),
                 false => Ok(()),
             };
         }
@@ -112,7 +112,7 @@ impl Import {
         })
     }
 
-    /// Shows how far a file is read.
+    /// Wraps a file in a reader that shows progress.
     fn shown(&self, what: &'static str) -> impl Fn(File) -> Box<dyn Read> + use<> {
         move |file| {
             let size = file.metadata().map(|metadata| metadata.len()).ok();
@@ -177,11 +177,11 @@ impl Import {
     }
 }
 
-/// Messages that are too old for the archive do not stay there.
+/// Warns if some messages are older than the archive's retention period.
 fn warn(oldest: Timestamp, days: u32) {
     if days > 0 && oldest < Timestamp::now().earlier(DAY * days) {
         eprintln!(
-            "hearth: the archive keeps messages for {days} days, and some are older: to keep them, stop this, set archive_days for all nodes, and import again"
+            "hearth: the archive keeps messages for {days} days, and some are older: to keep them, interrupt the import, set archive_days for all nodes, and import again"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! `hearth completion` and `hearth man`: what a shell and a reader need to know of the commands.
+//! `hearth completion` and `hearth man`: shell completions and manual pages.
 
 use std::fs;
 use std::io::Write;

@@ -1,4 +1,4 @@
-//! Parses the command line, with one file for each subcommand.
+//! The command-line interface, with one module for each subcommand.
 
 mod api;
 mod arguments;
@@ -62,48 +62,49 @@ enum Command {
     /// Start the server.
     ///
     /// HEARTH_ADMIN_PASSWORD and HEARTH_API_SECRET set the password of the administrator `admin`
-    /// and the API secret at the first start. Without them Hearth generates both, shows them once,
-    /// and keeps them in the data directory. HEARTH_LOG sets what is logged.
+    /// and the API secret on the first start. Without them Hearth generates both, prints them once,
+    /// and stores them in the data directory. HEARTH_LOG sets the log filter.
     Serve(Box<serve::Serve>),
     /// Check a configuration file, or print an example with every key.
     #[command(subcommand)]
     Config(config::Command),
     /// Send any request to the API.
     Api(api::Api),
-    /// Manage contexts: names for clusters, with their addresses and credentials.
+    /// Manage contexts: named clusters with their addresses and credentials.
     Context(contexts::Command),
-    /// Show the data directory of a stopped node: log index, checksum of the state, audit chain.
+    /// Inspect the data directory of a stopped node: log index, state checksum, audit chain.
     State(state::State),
     /// List the Raft log entries of a stopped node, with the command and the author of each.
     ///
     /// Nothing is applied, so it also works on a node in a crash loop. The arguments of commands,
     /// such as secrets and message texts, are never shown.
     Log(log::Log),
-    /// Make a backup of a running cluster, or check one.
+    /// Back up a running cluster, or verify a backup.
     Backup(Box<backup::Backup>),
-    /// Make the data directory of a new cluster from a backup.
+    /// Create the data directory of a new cluster from a backup.
     Restore(restore::Restore),
-    /// Move in from Openfire: take over what a dump of its database has.
+    /// Import an Openfire database dump or an XEP-0227 export.
     Import(Box<import::Import>),
-    /// Write all accounts, groups and rooms to a file that other servers can read.
+    /// Export all accounts, groups and rooms to a file that other servers can read.
     Export(export::Export),
-    /// Repair a stopped node: make a new cluster from it, or skip a log entry that crashes it.
+    /// Repair a stopped node: form a new cluster from it, or skip a log entry that crashes it.
     ///
     /// Without --skip-entry, the node becomes the only member of a new cluster. Use this when the
-    /// majority is permanently lost. Run it without --yes on all survivors first, and choose the
-    /// one whose log ends last: compare the term, then the node that led, then the index. Writes
-    /// that only the other nodes had are lost. The others then rejoin with empty data directories.
+    /// quorum is permanently lost. Run it without --yes on all survivors first, and choose the one
+    /// with the most recent log: compare the term, then the leader's node id, then the index.
+    /// Writes that only the other nodes had are lost. The others then rejoin with empty data
+    /// directories.
     ///
-    /// With --skip-entry, one log entry is discarded and the members stay. Use this when the nodes
-    /// crash at the same entry on every start.
+    /// With --skip-entry, one log entry is discarded and the membership is kept. Use this when the
+    /// nodes crash at the same entry on every start.
     Recover(recover::Recover),
-    /// Print what changes in the cluster, as it happens.
+    /// Follow the cluster's change feed.
     Watch(watch::Watch),
-    /// Check whether a running node is live, or ready. The exit status says so.
+    /// Check whether a running node is live or ready, and report it in the exit status.
     Health(health::Health),
-    /// Generate the secret of a cluster in a file, unless the file exists.
+    /// Generate a cluster secret file, unless it already exists.
     Secret(secret::Secret),
-    /// Print the script that completes commands in a shell.
+    /// Print a shell completion script.
     Completion(manual::Completion),
     /// Write the manual pages to a directory.
     Man(manual::Manual),
@@ -115,7 +116,7 @@ struct Settings {
     /// Configuration file (TOML).
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Where the node keeps its data [default: ./data].
+    /// Data directory of the node [default: ./data].
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     /// XMPP domain, for a new data directory [default: localhost].
@@ -124,29 +125,29 @@ struct Settings {
     /// Address and port of the REST API [default: 127.0.0.1:9090].
     #[arg(long, value_name = "ADDR:PORT")]
     rest_listen: Option<std::net::SocketAddr>,
-    /// Address and port for XMPP clients that start without TLS and switch to it [default:
-    /// 127.0.0.1:5222].
+    /// Address and port for XMPP clients that use STARTTLS [default: 127.0.0.1:5222].
     #[arg(long, value_name = "ADDR:PORT")]
     xmpp_listen: Option<std::net::SocketAddr>,
-    /// Address and port for XMPP clients that start with TLS [default: 127.0.0.1:5223].
+    /// Address and port for XMPP clients that use direct TLS [default: 127.0.0.1:5223].
     #[arg(long, value_name = "ADDR:PORT")]
     xmpps_listen: Option<std::net::SocketAddr>,
-    /// Address and port for files that XMPP clients upload [default: 127.0.0.1:5443].
+    /// Address and port for HTTP file upload [default: 127.0.0.1:5443].
     #[arg(long, value_name = "ADDR:PORT")]
     files_listen: Option<std::net::SocketAddr>,
-    /// The certificate for XMPP clients, in PEM [default: one that is made at the first start].
+    /// TLS certificate for XMPP clients, in PEM [default: generated on the first start].
     #[arg(long, value_name = "FILE", requires = "xmpp_key")]
     xmpp_cert: Option<PathBuf>,
-    /// The key of that certificate.
+    /// Private key of that certificate.
     #[arg(long, value_name = "FILE", requires = "xmpp_cert")]
     xmpp_key: Option<PathBuf>,
-    /// Addresses of proxies that may say which address a client has. Ranges are allowed.
+    /// Addresses or CIDR ranges of proxies that are trusted to report the client's address.
     #[arg(long, value_name = "ADDR,…", value_delimiter = ',')]
     trusted_proxies: Vec<String>,
 }
 
 impl Settings {
-    /// Later ones win: the defaults, the file, these options, `more`.
+    /// Loads the configuration. In increasing precedence: defaults, the file, these options,
+    /// `overrides`.
     fn load_with(self, more: impl FnOnce(&mut Config)) -> Result<Config, ConfigError> {
         let mut config = self
             .config
@@ -170,7 +171,7 @@ impl Settings {
     }
 }
 
-/// The whole command line.
+/// The complete clap command tree.
 fn command() -> clap::Command {
     let of_resource = |resource: &&verb::Resource| resource.command();
     Cli::command().subcommands(RESOURCES.iter().map(of_resource))
@@ -218,13 +219,13 @@ fn dispatch(matches: &ArgMatches) -> Result<(), Failure> {
     }
 }
 
-/// Whether a reader such as `head` has closed the output.
+/// Whether the failure is a broken pipe, because a reader such as `head` closed the output.
 fn is_unread(failure: &Failure) -> bool {
     let error = failure.downcast_ref::<std::io::Error>();
     error.is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
 }
 
-/// Prints to standard output. A reader such as `head` may have closed it.
+/// Prints to standard output, ignoring a broken pipe.
 fn say(text: &str) -> Result<(), Failure> {
     let mut out = std::io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

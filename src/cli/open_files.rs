@@ -1,19 +1,19 @@
-//! Lets this process open as many files as the system allows, since each connection needs one.
+//! Raises the limit on open file descriptors, since each connection needs one.
 //!
-//! Containers start programs with a soft limit of 1024, and leave it to those that need more to
-//! raise it.
+//! Containers start processes with a soft limit of 1024 and expect those that need more to raise
+//! it.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::config::Config;
 
-/// What the store, its index and the connections to other nodes need.
+/// Descriptors reserved for the store, its index and the connections to other nodes.
 const OWN: usize = 512;
-/// For an HTTP connection: by the second one it is closed when it is idle.
+/// Descriptors per HTTP connection: the second is used to close it when it is idle.
 const PER_REQUESTER: usize = 2;
 
-/// Raises the soft limit to the hard one. Takes fewer connections if even that is too little: a node
-/// without free files cannot answer its probes, nor write to its log.
+/// Raises the soft limit to the hard limit, and lowers the connection limits if that is not enough.
+/// A node without free descriptors cannot answer probes or write its log.
 pub fn provide(config: &mut Config) {
     let hard = getrlimit(Resource::Nofile).maximum;
     let all = Rlimit {
@@ -32,13 +32,13 @@ pub fn provide(config: &mut Config) {
             files,
             requests = config.limits.connections,
             clients = config.xmpp.connections,
-            "this process may open too few files for the configured connections, and takes fewer of them: \
+            "the open file limit is too low for the configured connections, so fewer are accepted: \
              raise its hard limit (LimitNOFILE of systemd, `nofile` of containers), or lower limits.connections and xmpp.connections"
         );
     }
 }
 
-/// Lowers the limits of connections to what so many files suffice for. Whether that was needed.
+/// Lowers the connection limits to fit within `files` descriptors. Returns whether it had to.
 fn fit(config: &mut Config, files: usize) -> bool {
     let (requests, clients) = (&mut config.limits.connections, &mut config.xmpp.connections);
     let wanted = if config.xmpp.enabled { *clients } else { 0 };

@@ -20,7 +20,7 @@ pub struct Pages<'c> {
     after: Option<String>,
     has_items: bool,
     buffer: Cursor<Vec<u8>>,
-    /// Why a later page is missing. An [`io::Error`] would lose the exit status.
+    /// The error of a later page, kept here because an [`io::Error`] would lose the exit status.
     failure: Option<Failure>,
 }
 

@@ -1,4 +1,4 @@
-//! Prints a panic as one line, and ends the process.
+//! The panic hook: prints a panic as one line and terminates the process.
 //!
 //! A panic is a bug or a broken invariant. Most panics of sled mean that its files are damaged.
 
@@ -6,11 +6,11 @@ use std::panic::PanicHookInfo;
 
 use crate::telemetry::journal;
 
-/// How sled's source files begin in the location of a panic.
+/// Identifies sled's source files in a panic's location.
 const ENGINE: &str = "sled-0.34";
 
-/// A panic of sled exits like any other failure. Any other panic aborts the process, whatever the
-/// build says: nothing goes on after a broken invariant.
+/// A panic in sled exits like any other failure. Every other panic aborts the process, whatever the
+/// build's panic strategy, so that nothing runs after a broken invariant.
 pub fn print_in_one_line() {
     std::panic::set_hook(Box::new(|info| {
         journal::print_failure(&line(info));

@@ -1,6 +1,6 @@
-//! Finds out which nodes to ask, and as whom.
+//! Connection options: which nodes a command talks to, and with which credentials.
 //!
-//! On the machine of a node nothing has to be set up: its data directory has a socket.
+//! On a node's own machine no setup is needed, because its data directory has a Unix socket.
 
 use std::env;
 use std::io;
@@ -18,17 +18,17 @@ use super::client::{Address, Client};
 use super::context::{Context, Contexts};
 use super::{Failure, Status, refusal};
 
-/// A node may ask all others, and each may compute a checksum of its state.
+/// Generous, because a node may query all others and each may compute a checksum of its state.
 const PATIENCE: Duration = Duration::from_secs(60);
 pub const DEFAULT_URL: &str = "http://127.0.0.1:9090";
-/// Where a node on this machine has its data, unless it is said.
+/// The default data directories of a local node.
 const DATA_DIRS: [&str; 2] = ["./data", "/var/lib/hearth"];
 
-// A comment for the documentation would become the help text of every command that has this.
+// Not a doc comment: clap would use it as the help text of every command that flattens this.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Place {
-    /// URL of a node, or of several: the next is asked if one cannot answer. HEARTH_API_SECRET is
-    /// the API secret [env: HEARTH_URL].
+    /// URLs of one or more nodes, tried in order. Set the API secret in HEARTH_API_SECRET [env:
+    /// HEARTH_URL].
     #[arg(
         long,
         global = true,
@@ -54,7 +54,7 @@ pub struct Place {
 
 impl Place {
     /// # Errors
-    /// A name or a file is wrong.
+    /// A URL, context or file is invalid.
     pub fn client(&self) -> Result<Client, Failure> {
         if let Some(dir) = &self.data_dir {
             return local(&dir.join(SOCKET));
@@ -100,7 +100,7 @@ fn local(socket: &Path) -> Result<Client, Failure> {
 /// A client for the nodes of a context.
 ///
 /// # Errors
-/// An address or a file is wrong.
+/// An address or the CA file is invalid.
 pub fn connect(context: &Context) -> Result<Client, Failure> {
     let basic = context.user.as_ref().map(|user| {
         let password = context.password.as_deref().unwrap_or_default();
@@ -115,19 +115,19 @@ pub fn connect(context: &Context) -> Result<Client, Failure> {
     )
 }
 
-/// Where a node on this machine may have its socket.
+/// The candidate socket paths of a local node.
 fn sockets() -> impl Iterator<Item = PathBuf> {
     let given = env::var_os("HEARTH_DATA_DIR").map(PathBuf::from);
     let dirs = given.into_iter().chain(DATA_DIRS.map(PathBuf::from));
     dirs.map(|dir| dir.join(SOCKET))
 }
 
-/// The socket of a node on this machine, for those who need no more than to know whether it is well.
+/// The socket of a local node, ignoring permission errors. This is enough for health checks.
 pub fn socket_here() -> Option<PathBuf> {
     sockets().find(|path| path.symlink_metadata().is_ok())
 }
 
-/// The socket of a node on this machine, if there is one.
+/// The socket of a local node, if there is one.
 fn socket() -> Result<Option<PathBuf>, Failure> {
     for path in sockets() {
         match path.symlink_metadata() {

@@ -1,15 +1,15 @@
-//! Shows how far a long command is, if somebody looks.
+//! Progress output for long commands, shown only on a terminal.
 
 use std::io::{self, IsTerminal, Read, Write};
 use std::time::{Duration, Instant};
 
-/// How often the line changes.
+/// How often the line is redrawn.
 const ROUND: Duration = Duration::from_millis(250);
 const MIB: u64 = 1024 * 1024;
 
-/// A line that changes, and is gone at the end.
+/// A status line that is redrawn in place and cleared on drop.
 pub struct Ticker {
-    /// When the line is due. `None` if nobody looks.
+    /// When to redraw next. `None` if standard error is not a terminal.
     next: Option<Instant>,
 }
 
@@ -39,12 +39,12 @@ impl Drop for Ticker {
     }
 }
 
-/// Passes on what is read, and counts it.
+/// A reader that reports how many bytes it has read.
 pub struct Progress<R> {
     input: R,
-    /// What is done, such as `restoring`.
+    /// The activity, such as `restoring`.
     what: &'static str,
-    /// All that there is to read, if that is known.
+    /// The total size in bytes, if known.
     total: Option<u64>,
     done: u64,
     ticker: Ticker,

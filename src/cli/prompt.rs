@@ -1,6 +1,6 @@
-//! Questions to the person at the terminal, and secrets that never are arguments.
+//! Terminal prompts, and reading secrets from files.
 //!
-//! Other users of the machine can read the arguments of every process.
+//! Secrets are never passed as arguments, because other users of the machine can read those.
 
 use std::fs::File;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
@@ -10,31 +10,31 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 
 use super::Failure;
 
-/// The largest file that is sent, in bytes.
+/// The maximum size of an input file, in bytes.
 const FILE_MAX: u64 = 256 << 20;
-/// The longest line that is read, in bytes.
+/// The maximum length of an input line, in bytes.
 const LINE_MAX: u64 = 64 << 10;
 
-/// Whether somebody is there to answer.
+/// Whether the command runs on an interactive terminal.
 pub fn is_possible() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
-/// The answer to a question, without the end of the line.
+/// Prompts and returns the reply without its line ending.
 pub fn ask(question: &str) -> Result<String, Failure> {
     eprint!("{question} ");
     io::stderr().flush()?;
     line(io::stdin().lock())
 }
 
-/// A password that is not shown while it is typed.
+/// Prompts for a password without echoing it.
 ///
 /// # Errors
-/// Nobody is there to ask.
+/// The command does not run on a terminal.
 pub fn password(question: &str) -> Result<String, Failure> {
     if !is_possible() {
         return Err(
-            "nobody is there to ask for a password: use --password-file, with - for standard input"
+            "cannot prompt for a password without a terminal: use --password-file, with - for standard input"
                 .into(),
         );
     }
@@ -44,7 +44,7 @@ pub fn password(question: &str) -> Result<String, Failure> {
     typed
 }
 
-/// The same, typed twice.
+/// Prompts for a new password twice.
 ///
 /// # Errors
 /// As [`password`], or the two differ.
@@ -70,7 +70,7 @@ pub fn password_in(file: &Path) -> Result<String, Failure> {
     Ok(password.to_owned())
 }
 
-/// The whole of a file; `-` is standard input.
+/// Reads a whole file; `-` is standard input.
 pub fn read(file: &Path) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let read = match file == Path::new("-") {
@@ -81,7 +81,7 @@ pub fn read(file: &Path) -> Result<Vec<u8>, Failure> {
         false => open(file)?.take(FILE_MAX + 1).read_to_end(&mut bytes),
     }?;
     if read as u64 > FILE_MAX {
-        return Err(format!("{} has more than {FILE_MAX} bytes", file.display()).into());
+        return Err(format!("{} is larger than {FILE_MAX} bytes", file.display()).into());
     }
     Ok(bytes)
 }
@@ -96,7 +96,7 @@ fn line(from: impl BufRead) -> Result<String, Failure> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// While this lives, the terminal does not show what is typed.
+/// Disables terminal echo until dropped.
 struct Silent(Termios);
 
 impl Silent {
@@ -111,7 +111,7 @@ impl Silent {
 
 impl Drop for Silent {
     fn drop(&mut self) {
-        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0); // the terminal is gone
+        let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.0); // fails only if the terminal is gone
     }
 }
 

@@ -1,4 +1,4 @@
-//! `hearth recover`: repairs a stopped node. It makes a new cluster from it when the majority is
+//! `hearth recover`: repairs a stopped node. It forms a new cluster from it when the quorum is
 //! lost, or skips a log entry that crashes it.
 
 use std::path::{Path, PathBuf};
@@ -14,11 +14,11 @@ pub struct Recover {
     /// Data directory of the stopped node.
     #[arg(long, value_name = "DIR", default_value = "./data")]
     data_dir: PathBuf,
-    /// Discard the log entry at this index and keep the members. Stop all nodes, and run the
+    /// Discard the log entry at this index and keep the membership. Stop all nodes, and run the
     /// command with the same index on each of them.
     #[arg(long, value_name = "INDEX")]
     skip_entry: Option<u64>,
-    /// Make the change. Without it nothing is changed.
+    /// Apply the change. Without this option, only show what would happen.
     #[arg(long)]
     yes: bool,
 }
@@ -37,13 +37,13 @@ impl Recover {
         if !self.yes {
             close(node)?;
             return say(
-                "nothing is changed; with --yes this node would be the whole of a new cluster, and no other of the old one let in\n",
+                "nothing is changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
             );
         }
         let me = node.identity().node_id;
         let cluster = block_on(node.recover())?;
         say(&format!(
-            "node {me} is the whole of the cluster {cluster} now: start it as before; once it serves, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
+            "node {me} is now the only member of cluster {cluster}: start it as before; once it is ready, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
         ))
     }
 

@@ -1,4 +1,4 @@
-//! Does what a verb describes: makes the request from the arguments, and shows the answer.
+//! Executes a [`Verb`]: builds the request from the arguments and prints the response.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ use super::shell::Shell;
 use super::verb::{Current, Form, Target, Verb};
 use super::{Failure, Status, refusal};
 
-/// What stays as it is in a path or a query.
+/// The characters to percent-encode in a path segment or query value.
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
@@ -48,7 +48,7 @@ pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failu
 
 type Names<'n> = &'n dyn Fn(&str) -> Option<String>;
 
-/// The answer to the request that a verb describes.
+/// Sends the verb's request and returns the response.
 pub fn answer(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Answer, Failure> {
     ask(shell, verb, matches, &|id| text(matches, id))
 }
@@ -120,13 +120,13 @@ fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
     found.ok_or_else(|| format!("there is no {} {}", target.method, target.path).into())
 }
 
-/// A request to the endpoint.
+/// Builds a request to the endpoint.
 pub fn question(target: Target, path: &str) -> Result<Question, Failure> {
     let method = Method::from_bytes(target.method.as_bytes())?;
     Ok(Question::new(method, path))
 }
 
-/// The path of the endpoint with these names in it.
+/// The endpoint's path with its parameters filled in from `names`.
 pub fn path(target: Target, names: impl Fn(&str) -> Option<String>) -> Result<String, Failure> {
     let parts = target.path.split('/').skip(1).map(|part| {
         if !part.starts_with('{') {
@@ -141,7 +141,7 @@ pub fn path(target: Target, names: impl Fn(&str) -> Option<String>) -> Result<St
 }
 
 pub fn encoded(text: &str) -> String {
-    // The dots alone would change the path.
+    // Dot segments would change the path.
     match text {
         "." => "%2E".to_owned(),
         ".." => "%2E%2E".to_owned(),
@@ -149,7 +149,7 @@ pub fn encoded(text: &str) -> String {
     }
 }
 
-/// The parameters that were given, with the question mark.
+/// The query string of the options that were given, including the question mark.
 ///
 /// # Errors
 /// There is no such endpoint.
@@ -195,7 +195,7 @@ pub fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
     values.into_iter().flatten().cloned().collect()
 }
 
-/// The body, and the tag that the thing must still have.
+/// The request body, and the entity tag for `If-Match`.
 fn body(
     shell: &Shell,
     verb: &Verb,
@@ -225,7 +225,7 @@ fn body(
     Ok((Body::of(entity.into_bytes()), tag))
 }
 
-/// The value that the user gives a field, if any.
+/// The value that the user set for a field, if any.
 fn given(
     verb: &Verb,
     field: &Field,
@@ -264,7 +264,7 @@ fn given(
     })
 }
 
-/// The properties that are there, with these changes.
+/// Applies `KEY=VALUE` changes to the current properties. A bare key removes its property.
 fn properties(present: Option<&Value>, changes: &[String]) -> Value {
     let mut all: Vec<Value> = present
         .and_then(Value::as_array)
@@ -281,10 +281,10 @@ fn properties(present: Option<&Value>, changes: &[String]) -> Value {
     Value::Array(all)
 }
 
-/// The thing that the path names, as it is now.
+/// Fetches the current state of the object that the path names.
 ///
 /// # Errors
-/// It is not there, or no node can answer.
+/// The object does not exist, or no node is available.
 pub fn current(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Current, Failure> {
     let target = Target {
         method: "GET",
@@ -296,7 +296,7 @@ pub fn current(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Curre
     let tag = answer.header(header::ETAG);
     let mut value: Value = answer.json()?;
     if let Some(fields) = value.as_object_mut() {
-        fields.remove("modificationDate"); // it is now
+        fields.remove("modificationDate"); // the server sets it
     }
     Ok(Current { value, tag })
 }

@@ -1,4 +1,4 @@
-//! `hearth restore`: makes a new cluster from a backup.
+//! `hearth restore`: creates a new cluster from a backup.
 
 use std::path::PathBuf;
 
@@ -9,16 +9,16 @@ use crate::actions::backup::{RestoreError, restore};
 use super::backup::{Source, incomplete};
 use super::{Failure, say};
 
-/// Makes the data directory of a new cluster of one node from a backup.
+/// Create the data directory of a new single-node cluster from a backup.
 ///
-/// Start the node when this is done. Others join it with empty data directories. The cluster has
-/// a new id, so nodes of the old one are not let in. hearth.toml, certificates and the secret of
-/// the cluster are not in a backup.
+/// Start the node afterwards. Other nodes join it with empty data directories. The cluster gets a
+/// new id, so nodes of the old one are rejected. A backup does not contain hearth.toml,
+/// certificates or the cluster secret.
 #[derive(Args, Debug)]
 pub struct Restore {
     #[command(flatten)]
     source: Source,
-    /// An empty directory. Its owner gets the files.
+    /// An empty directory. The restored files get the same owner.
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
 }
@@ -33,12 +33,12 @@ impl Restore {
             error => error.into(),
         })?;
         let missing = records.missing_files();
-        drop(records); // clears the line with the progress
+        drop(records); // clears the progress line
         if missing > 0 {
             eprintln!("hearth: warning: {}", incomplete(missing));
         }
         say(&format!(
-            "{} has everything up to {time}, as the whole of the new cluster {cluster}: start its node; once it serves, others join it with empty data directories\n",
+            "{} has everything up to {time}, as the only member of the new cluster {cluster}: start its node; once it is ready, others join it with empty data directories\n",
             self.data_dir.display()
         ))
     }

@@ -9,19 +9,20 @@ use thread_priority::{set_thread_priority_and_policy, thread_native_id, thread_s
 
 use crate::telemetry::metrics::niceness;
 
-/// Uses `SCHED_BATCH` (see sched(7)) for threads that start from now on: a woken thread does not
-/// interrupt the one that woke it. A write passes through five threads, each of which handles many
-/// requests at once. If it were interrupted after the first, that one would go on alone.
+/// Uses `SCHED_BATCH` (see sched(7)) for threads that start from now on, so that a woken thread
+/// does not preempt the one that woke it. A write passes through five threads, each of which
+/// batches requests. Preempting one after its first request would send that request on in a batch
+/// of one.
 ///
-/// Another policy is the operator's choice and stays. If the kernel refuses, everything works, but
-/// slower under load.
+/// A policy other than the default is the operator's choice and is kept. If the kernel refuses,
+/// everything still works, only slower under load.
 pub fn in_batches() {
     let policy = Policy::Normal(Normal::Batch);
     if thread_schedule_policy() != Ok(Policy::Normal(Normal::Other)) {
         return;
     }
-    // The library sets the niceness as well, on a scale of its own. So find the value for the
-    // present one.
+    // The library also sets the niceness, on its own scale, so find the value that keeps the
+    // current one.
     let same = |value: &ThreadPriority| value.to_posix(policy).ok() == niceness();
     let scale = (0..=99)
         .filter_map(|value| ThreadPriorityValue::try_from(value).ok())

@@ -1,4 +1,4 @@
-//! `hearth secret`: generates the secret of a cluster.
+//! `hearth secret`: generates a cluster secret.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -13,13 +13,13 @@ use super::Failure;
 
 #[derive(Args, Debug)]
 pub struct Secret {
-    /// The file. Only its owner can read it.
+    /// The file to create, readable only by its owner.
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
 impl Secret {
-    /// Does not change a file that exists.
+    /// Leaves an existing file unchanged.
     pub fn run(self) -> Result<(), Failure> {
         let failed = |error: io::Error| format!("{}: {error}", self.file.display());
         if self.file.try_exists().map_err(failed)? {
@@ -31,8 +31,8 @@ impl Secret {
     }
 }
 
-/// Writes another file and links it, so nobody finds a half-written one. Of two that run at once,
-/// one wins.
+/// Writes a temporary file and hard-links it into place, so that nobody sees a partial file. Of two
+/// concurrent runs, one wins.
 fn keep(file: &Path, secret: &str) -> io::Result<()> {
     let dir = file
         .parent()

@@ -1,4 +1,4 @@
-//! `hearth serve`: runs a node until it is told to stop.
+//! `hearth serve`: runs a node until SIGTERM or SIGINT.
 
 use std::path::PathBuf;
 
@@ -21,31 +21,31 @@ pub struct Serve {
     settings: Settings,
     #[command(flatten)]
     cluster: ClusterSettings,
-    /// Open the API again after a mistake has locked everybody out: enable it, remove
+    /// Restore API access after a misconfiguration has locked everyone out: enable the API, remove
     /// plugin.restapi.allowedIPs and plugin.restapi.httpAuth, and set the API secret to
     /// HEARTH_API_SECRET. Use it for one start of one node.
     #[arg(long)]
     restore_access: bool,
 }
 
-/// The same at every start.
+/// Cluster options, which are the same on every start.
 #[derive(Args, Debug)]
 struct ClusterSettings {
-    /// Address and port for other nodes. Without it the node runs alone.
+    /// Address and port for traffic between nodes. Without it the node runs standalone.
     #[arg(long, value_name = "ADDR:PORT")]
     cluster_listen: Option<std::net::SocketAddr>,
-    /// Where other nodes reach this one [default: the address it listens on].
+    /// Address at which other nodes reach this one [default: the listen address].
     #[arg(long, value_name = "HOST:PORT")]
     cluster_advertise: Option<String>,
     /// Nodes to contact when joining. Use the same list everywhere; the alphabetically first one
     /// creates the cluster.
     #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
     cluster_seeds: Vec<String>,
-    /// How many of them must be running before the cluster is created.
+    /// Number of seed nodes that must be running before the cluster is created.
     #[arg(long, value_name = "N")]
     cluster_bootstrap_expect: Option<usize>,
-    /// File with the secret of the cluster. HEARTH_CLUSTER_SECRET overrides it. Under systemd the
-    /// credential `cluster-secret` of the unit is used if no file is given.
+    /// File with the cluster secret. HEARTH_CLUSTER_SECRET overrides it. Under systemd, the unit's
+    /// `cluster-secret` credential is used if no file is given.
     #[arg(long, value_name = "FILE")]
     cluster_secret_file: Option<PathBuf>,
 }
@@ -115,8 +115,8 @@ impl Serve {
     }
 }
 
-/// One thread for two processors. The REST workers, the actors and the log writer have threads of
-/// their own. With more threads than work, each step of a write would wake two of them.
+/// One runtime thread per two CPUs. The REST workers, the actors and the log writer have their own
+/// threads. With more threads than work, each step of a write would wake two of them.
 fn threads() -> usize {
     crate::config::processors().div_ceil(2)
 }

@@ -1,5 +1,5 @@
-//! What every command that asks a node has: the node, a way to show its answers, and a way to ask
-//! the user.
+//! The context of commands that call the API: the client, the output format and confirmation
+//! prompts.
 
 use std::io::IsTerminal;
 
@@ -18,7 +18,7 @@ pub struct Shell {
 }
 
 impl Shell {
-    /// Tells a person that something is done. Scripts have the exit status.
+    /// Reports success on a terminal. Scripts use the exit status.
     pub fn done(&self, verb: &Verb, name: &str) {
         if std::io::stderr().is_terminal() && !self.output.is_quiet() {
             let what = format!("{} {name}", verb.name);
@@ -30,10 +30,10 @@ impl Shell {
         }
     }
 
-    /// Makes sure that the user means it.
+    /// Asks for confirmation, as the verb requires.
     ///
     /// # Errors
-    /// They do not, or nobody is there to ask.
+    /// The user declines, or there is no terminal and the confirmation option is missing.
     pub fn confirm(
         &self,
         verb: &Verb,

@@ -1,4 +1,4 @@
-//! `hearth state`: shows the data directory of a stopped node.
+//! `hearth state`: inspects the data directory of a stopped node.
 
 use std::path::PathBuf;
 use std::sync::Arc;

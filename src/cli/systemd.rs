@@ -1,7 +1,7 @@
-//! Tells systemd when this node is ready, that it lives, and when it stops (sd_notify(3)).
+//! systemd notifications for readiness, the watchdog and shutdown (sd_notify(3)).
 //!
-//! Without it `systemctl restart` would return before the node serves, and a node that hangs would
-//! stay.
+//! Without them `systemctl restart` would return before the node is ready, and a hung node would
+//! never be restarted.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -15,13 +15,13 @@ use std::time::Duration;
 
 use crate::node::Node;
 
-/// The pause between two looks at whether the node is ready.
+/// How often to check whether the node is ready.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// The service manager that started this process, if there is one.
 pub struct ServiceManager {
     socket: Option<UnixDatagram>,
-    /// It ends this process if it hears nothing for so long.
+    /// The watchdog timeout, after which systemd kills a silent process.
     watchdog: Option<Duration>,
 }
 
@@ -43,7 +43,7 @@ impl ServiceManager {
         }
     }
 
-    /// Says once that the node is ready, and then again and again that no part of it is stuck.
+    /// Reports readiness once, then pings the watchdog as long as no part of the node is stuck.
     pub async fn follow(&self, node: &Node) -> Infallible {
         if self.socket.is_none() {
             return pending().await;
@@ -71,7 +71,7 @@ impl ServiceManager {
     fn tell(&self, state: &str) {
         let Some(socket) = &self.socket else { return };
         if let Err(error) = socket.send(state.as_bytes()) {
-            tracing::warn!(%error, state, "cannot tell systemd");
+            tracing::warn!(%error, state, "cannot notify systemd");
         }
     }
 }
@@ -79,7 +79,7 @@ impl ServiceManager {
 fn connect(path: &Path) -> std::io::Result<UnixDatagram> {
     let socket = UnixDatagram::unbound()?;
     match path.as_os_str().as_encoded_bytes() {
-        // Not a file, but a name that only the kernel knows.
+        // An abstract socket address, not a file.
         #[cfg(target_os = "linux")]
         [b'@', name @ ..] => socket.connect_addr(&SocketAddr::from_abstract_name(name)?)?,
         _ => socket.connect(path)?,
@@ -89,7 +89,7 @@ fn connect(path: &Path) -> std::io::Result<UnixDatagram> {
     Ok(socket)
 }
 
-/// The file of a credential that the unit gives to this process (`LoadCredential=`), unless it is
+/// The file of a credential that the unit passes to this process (`LoadCredential=`), unless it is
 /// blank.
 pub fn credential(name: &str) -> Option<PathBuf> {
     let file = PathBuf::from(std::env::var_os("CREDENTIALS_DIRECTORY")?).join(name);

@@ -1,4 +1,4 @@
-//! The commands in the documentation exist, with their options.
+//! Checks that the commands and options in the documentation exist.
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::fs;
@@ -8,7 +8,7 @@ use clap::error::ErrorKind;
 
 use super::command;
 
-/// The commands in the blocks and in the sentences of a text.
+/// The commands in a document's code blocks and inline code.
 fn documented(text: &str) -> Vec<&str> {
     let in_sentences = text.split('`').skip(1).step_by(2);
     let in_sentences = in_sentences.filter(|typed| !typed.contains('\n'));
@@ -20,7 +20,7 @@ fn documented(text: &str) -> Vec<&str> {
     parts.filter(|part| part.starts_with("hearth ")).collect()
 }
 
-/// The words of a command, up to another file or a comment.
+/// Splits a command into words, up to a redirection or a comment.
 fn words(typed: &str) -> Vec<String> {
     let mut quoted = false;
     let apart = |c: char| {
@@ -47,7 +47,8 @@ fn the_documentation_names_commands_that_exist() {
     for file in files {
         for typed in documented(&fs::read_to_string(&file).unwrap()) {
             count += 1;
-            // A sentence may name the beginning of a command, so something may be missing.
+            // Inline code may quote only the start of a command, so missing arguments are
+            // tolerated.
             if let Err(error) = command().try_get_matches_from(words(typed))
                 && let ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand = error.kind()
             {

@@ -1,16 +1,16 @@
-//! Reads the times that people give.
+//! Parses time arguments.
 
 use chrono::{DateTime, NaiveDate, NaiveTime};
 
 use crate::base::clock::Timestamp;
 
-/// The seconds since the epoch of a date, a time with its zone, or a time ago such as `12h`.
+/// Parses a date, an RFC 3339 timestamp, or a relative time such as `12h` into Unix seconds.
 ///
 /// # Errors
 /// The text is none of these.
 pub fn seconds(text: &str) -> Result<i64, String> {
     seconds_at(Timestamp::now().seconds(), text).ok_or_else(|| {
-        "a time is 2026-12-17, 2026-12-17T09:30:00Z, or so long ago: 90m, 12h, 7d".to_owned()
+        "expected a date (2026-12-17), a timestamp (2026-12-17T09:30:00Z) or an age (90m, 12h, 7d)".to_owned()
     })
 }
 

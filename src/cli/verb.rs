@@ -1,8 +1,8 @@
-//! What a command does with a thing, such as `list` with users: which endpoint it calls, what it
-//! shows, and how careful it is.
+//! Declarative resource commands, such as `user list`: the endpoint that each calls, what it
+//! prints, and which confirmation it needs.
 //!
-//! Arguments come from the table of routes and from the entities. So a command is a few words here,
-//! and has a new parameter of the API at once.
+//! Arguments are derived from the route table and the entity schemas, so a command takes only a few
+//! lines and picks up new API parameters automatically.
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 use serde_json::Value;
@@ -18,7 +18,7 @@ use super::place::Place;
 use super::request;
 use super::shell::Shell;
 
-/// An endpoint as the table of routes names it, such as `GET /users/{username}`.
+/// An endpoint as the route table names it, such as `GET /users/{username}`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Target {
     pub base: Base,
@@ -27,7 +27,7 @@ pub struct Target {
 }
 
 impl Target {
-    /// The same path where Hearth has what Openfire has not.
+    /// The same path in Hearth's own API instead of Openfire's.
     pub const fn own(mut self) -> Self {
         self.base = Base::Hearth;
         self
@@ -44,37 +44,37 @@ impl Target {
     }
 }
 
-/// A column of a list: its head, and the field it shows.
+/// A table column: its header, and the field it shows.
 pub type Column = (&'static str, &'static str);
 
-/// What must be said before a command changes something for good.
+/// The confirmation that a command requires before an irreversible change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Care {
     None,
-    /// A question on a terminal only.
+    /// Prompts on a terminal; scripts need no confirmation.
     AskPerson,
-    /// A question on a terminal, `--yes` elsewhere.
+    /// Prompts on a terminal; scripts must pass `--yes`.
     Ask,
-    /// As [`Care::Ask`], but elsewhere `--confirm` with the name.
+    /// Prompts on a terminal; scripts must pass `--confirm` with the name.
     Confirm,
 }
 
 /// Where the body of a request comes from.
 #[derive(Clone, Copy, Debug)]
 pub enum Form {
-    /// What the user gives.
+    /// Only the fields that the user sets.
     New,
-    /// The same on top of this JSON, where the API has defaults that nobody wants.
+    /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
     Filled(&'static str),
-    /// What is there, with the changes that the user gives: the API replaces the whole.
+    /// The current object with the user's changes, since the API replaces the whole object.
     Changed(fn(&Shell, &Verb, &ArgMatches) -> Result<Current, Failure>),
 }
 
-/// A thing as it is before a change.
+/// An object's state before a change.
 #[derive(Debug, Default)]
 pub struct Current {
     pub value: Value,
-    /// Its entity tag, where the node gives one.
+    /// Its entity tag, if the node sends one.
     pub tag: Option<String>,
 }
 
@@ -86,22 +86,22 @@ pub struct Verb {
     pub name: &'static str,
     pub about: &'static str,
     pub target: Target,
-    /// Other endpoints whose work this command does, too.
+    /// Other endpoints that this command covers.
     pub also: &'static [Target],
-    /// Fields of the body and parameters of the path that are arguments without dashes, in order.
-    /// Those of the path come first unless they are here.
+    /// Body fields and path parameters that are positional arguments, in order. Path parameters
+    /// come first unless they are listed here.
     pub named: &'static [&'static str],
     /// The only fields of the body that are options; empty for all.
     pub only: &'static [&'static str],
-    /// Fields that must be secret and are asked for when no file has them.
+    /// Whether to prompt for a password if no password file is given.
     pub prompts: bool,
     /// The last argument can be repeated, with one request for each.
     pub many: bool,
-    /// Empty for what is no list.
+    /// The table columns; empty unless the response is a list.
     pub columns: &'static [Column],
     pub care: Care,
     pub form: Form,
-    /// Arguments that the endpoint does not have.
+    /// Additional arguments that do not come from the endpoint.
     pub more: fn() -> Vec<Arg>,
     pub run: Run,
 }
@@ -175,7 +175,7 @@ pub const fn verb(name: &'static str, about: &'static str, target: Target) -> Ve
     Verb::new(name, about, target)
 }
 
-/// The commands about one kind of thing.
+/// The commands for one kind of resource.
 #[derive(Debug)]
 pub struct Resource {
     /// In the singular.
@@ -185,7 +185,8 @@ pub struct Resource {
 }
 
 impl Resource {
-    /// The command with one below it for each verb. A verb of two words is below its first one.
+    /// The clap command, with one subcommand per verb. A two-word verb is nested under its first
+    /// word.
     pub fn command(&self) -> Command {
         let mut command = Command::new(self.name)
             .about(self.about)

@@ -1,4 +1,4 @@
-//! `hearth watch`: prints the changes of a cluster as they happen.
+//! `hearth watch`: follows a cluster's change feed.
 
 use std::time::Duration;
 
@@ -15,9 +15,9 @@ use super::verb::{Column, Target, get};
 
 pub const READ: Target = get("/changes").own();
 
-/// How long a node waits for a change, in seconds.
+/// The long-poll timeout, in seconds.
 const WAIT: u64 = 20;
-/// The pause before nodes are asked again that did not answer.
+/// The delay before retrying when no node responds.
 const PAUSE: Duration = Duration::from_secs(1);
 
 const COLUMNS: &[Column] = &[
@@ -27,16 +27,16 @@ const COLUMNS: &[Column] = &[
     ("BY", "by"),
 ];
 
-/// Prints what changes in the cluster, as it happens: users, groups, rooms and more.
+/// Follow the cluster's change feed: users, groups, rooms and more.
 ///
-/// It goes on when a node or a connection is lost, and misses nothing. With --json each line is an
-/// event. Its `id` is a position: --after goes on behind it.
+/// It resumes without missing events when a node or a connection is lost. With --json each line is
+/// an event, and --after resumes after an event's `id`.
 #[derive(Args, Debug)]
 pub struct Watch {
-    /// Print only these, such as users,groups.
+    /// Print only these event types, such as users,groups.
     #[arg(long, value_name = "TYPE,…")]
     types: Option<String>,
-    /// Begin with what came after this position [default: now].
+    /// Start after this feed position [default: now].
     #[arg(long, value_name = "POSITION")]
     after: Option<String>,
     #[command(flatten)]
@@ -57,7 +57,7 @@ impl Watch {
                 Err(error) if !has_begun => return Err(error),
                 _ => {
                     if !std::mem::replace(&mut is_waiting, true) {
-                        eprintln!("hearth: no node answers; going on as soon as one does");
+                        eprintln!("hearth: no node responds; retrying");
                     }
                     std::thread::sleep(PAUSE);
                     continue;
@@ -66,7 +66,7 @@ impl Watch {
             (has_begun, is_waiting) = (true, false);
             if answer.status() == 410 {
                 let lost: Value = answer.json()?;
-                eprintln!("hearth: changes after {after} are no longer kept; going on from now");
+                eprintln!("hearth: changes after {after} are no longer kept; continuing from the current position");
                 after = position(&lost["now"]);
                 continue;
             }
@@ -78,7 +78,8 @@ impl Watch {
         }
     }
 
-    /// The first answer comes at once, so that no change is missed while the second is waited for.
+    /// The first request does not wait, so it returns a position immediately and no change is
+    /// missed.
     fn path(&self, after: &str, waits: bool) -> String {
         let wait = if waits { WAIT } else { 0 };
         let types = self.types.as_deref().unwrap_or_default();

@@ -2,19 +2,19 @@
 
 mod periodic;
 
-/// What the checksums of the nodes show.
+/// The result of comparing the nodes' checksums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Comparison {
-    /// No node has told one.
+    /// No node reported a checksum.
     Unknown,
-    /// So many nodes have told one, and all have the same data.
+    /// This many nodes reported a checksum, and all match.
     Equal(usize),
-    /// So many have told one, and not all have the same data.
+    /// This many nodes reported a checksum, and some differ.
     Different(usize),
 }
 
-/// Compares the checksums that all nodes have made at one log index. There is none of a node that has
-/// not answered in time.
+/// Compares the checksums that the nodes computed at one log index. `None` stands for a node that
+/// did not respond in time.
 pub fn compare<T: PartialEq>(sums: impl IntoIterator<Item = Option<T>>) -> Comparison {
     let told: Vec<T> = sums.into_iter().flatten().collect();
     match told.split_first() {

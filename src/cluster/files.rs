@@ -1,7 +1,7 @@
-//! Copies uploaded files from node to node. Their bytes are not in the log.
+//! Replicates uploaded files between nodes. Their content is not in the Raft log.
 //!
-//! A node that has taken a file tells the voters, and they fetch it. The same call serves those that
-//! were away, and passes a file through to a client.
+//! A node that has received an upload notifies the voters, which then fetch it. The same read call
+//! serves nodes that are catching up, and proxies a file to a client.
 
 mod catch_up;
 mod guard;
@@ -37,18 +37,18 @@ pub use catch_up::FetchError;
 pub use guard::{Change, FileGuard};
 pub use inventory::Inventory;
 
-/// How long another node may take to begin with its answer.
+/// How long a peer may take to start its response.
 const ANSWERING: Duration = Duration::from_secs(5);
-/// How long it may be silent within a file.
+/// How long a peer may stall in the middle of a file.
 const SILENCE: Duration = Duration::from_secs(10);
-/// What a node may take to fetch a file: this, and a second for so many bytes.
+/// The time a node gets to fetch a file is this plus one second per [`BYTES_PER_S`].
 pub const KEEPING: Duration = Duration::from_secs(20);
 const BYTES_PER_S: u64 = 1024 * 1024;
 const SPREAD_ATTEMPTS: usize = 3;
-/// The slowest rate at which a peer is expected to verify a file before it answers.
+/// The slowest rate at which a peer is expected to verify a file before it responds.
 const VERIFIED_BYTES_PER_S: u64 = 10 * 1024 * 1024;
 
-/// The bytes of a file.
+/// The content of a file, in chunks.
 pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 
 /// What the background workers last found.
@@ -56,7 +56,7 @@ pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 pub struct FileGauges {
     /// Files that this node lacks.
     pub missing: AtomicUsize,
-    /// Files on fewer than a majority of the voters. Only the leader counts them.
+    /// Files stored on fewer than a quorum of the voters. Only the leader counts them.
     pub under_replicated: AtomicUsize,
 }
 
@@ -70,7 +70,7 @@ impl Cluster {
         self.group.node().files()
     }
 
-    /// Waits until a majority of the voters has stored a file that this node has. False if too few
+    /// Waits until a quorum of the voters has stored a file that this node has. False if too few
     /// can. A transfer that overlaps a membership change is repeated for the new voters.
     pub(super) async fn spread_file(&self, hash: FileHash, size: u64) -> bool {
         for _ in 0..SPREAD_ATTEMPTS {
@@ -95,7 +95,7 @@ impl Cluster {
         others.retain(|voter| *voter != self.group.me());
         let mut kept = voters.len() - others.len();
         let mut asked = FuturesUnordered::new();
-        // Those that are still at it when there is a majority go on.
+        // Spawned, so that slower transfers continue after a quorum is reached.
         if let Ok(calls) = self.group.calls() {
             for node in others {
                 let cluster = self.clone();
@@ -106,8 +106,8 @@ impl Cluster {
         while kept < majority {
             match asked.next().await {
                 Some(Ok(Ok(()))) => kept += 1,
-                Some(Ok(Err(status))) => tracing::warn!(%status, "a node does not take a file"),
-                Some(Err(_)) => {} // it panicked, and the log says so
+                Some(Ok(Err(status))) => tracing::warn!(%status, "cannot replicate a file to a node"),
+                Some(Err(_)) => {} // the task panicked, which is already logged
                 None => return false,
             }
         }
@@ -118,7 +118,7 @@ impl Cluster {
         let name = hash.to_string();
         let mut client = self.files_at(node)?;
         let kept = timeout(keeping_time(size), client.keep(KeepRequest { name, size })).await;
-        let late = |_| Status::deadline_exceeded("it takes too long");
+        let late = |_| Status::deadline_exceeded("the file transfer timed out");
         kept.map_err(late)?.map(drop)
     }
 
@@ -155,7 +155,7 @@ impl Cluster {
         None
     }
 
-    /// Each piece may take as long as `silence`.
+    /// Streams a byte range of a file from `node`. Each chunk may take up to `idle_timeout`.
     pub(super) async fn read_file_at(
         &self,
         node: NodeId,
@@ -170,7 +170,7 @@ impl Cluster {
     async fn keep(&self, hash: FileHash, size: u64, pieces: Pieces) -> Result<(), String> {
         match self.files().receive(size, pieces).await {
             Ok(received) if received == hash => Ok(()),
-            Ok(_) => Err("its bytes have changed on the way".to_owned()),
+            Ok(_) => Err("the received content does not match the hash".to_owned()),
             Err(error) => Err(error.to_string()),
         }
     }
@@ -212,8 +212,8 @@ async fn read_range(
     Ok(stream::try_unfold(pieces, next).boxed())
 }
 
-/// Passes a whole file through, but yields an error in place of the last piece if the content does not
-/// match the hash. The reader therefore never receives a complete corrupt file.
+/// Passes a whole file through, but yields an error in place of the last chunk if the content does
+/// not match the hash. The reader therefore never receives a complete corrupt file.
 fn verified(pieces: Pieces, hash: FileHash, size: u64) -> Pieces {
     let (mut context, mut remaining) = (digest::Context::new(&SHA256), size);
     let check = move |piece: io::Result<Bytes>| {
@@ -229,7 +229,7 @@ fn verified(pieces: Pieces, hash: FileHash, size: u64) -> Pieces {
     pieces.map(check).boxed()
 }
 
-/// Gives files to other nodes, and takes new ones.
+/// The gRPC service that serves files to other nodes and accepts new ones.
 pub struct FileService {
     cluster: Arc<OnceLock<Cluster>>,
 }
@@ -246,7 +246,7 @@ pub fn keeping_time(size: u64) -> Duration {
     KEEPING + Duration::from_secs(size / BYTES_PER_S)
 }
 
-/// Reads a name as nodes send it.
+/// Parses a file name, which is its hash, from a peer's request.
 pub fn name(name: &str) -> Result<FileHash, Status> {
     let wrong = |()| Status::invalid_argument("not the name of a file");
     name.parse().map_err(wrong)

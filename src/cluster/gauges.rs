@@ -1,4 +1,4 @@
-//! Reads the state of Raft for the metrics page.
+//! Reads Raft's state for the Prometheus metrics.
 
 use openraft::async_runtime::WatchReceiver;
 
@@ -25,12 +25,12 @@ pub struct Reading {
     pub snapshot: u64,
     /// The last index that was deleted from the log.
     pub purged: u64,
-    /// On the leader: how many log entries each other node has not confirmed.
+    /// On the leader: how many log entries each other node has not acknowledged.
     pub lags: Vec<(NodeId, u64)>,
 }
 
 impl Gauges {
-    /// Also counts changes of the leader until the node ends. Call it on a tokio runtime.
+    /// Also starts counting leader changes until the node stops. Must be called on a tokio runtime.
     pub fn start(node: Node) -> Self {
         let mut seldom = node.raft().server_metrics();
         tokio::spawn(async move {

@@ -1,4 +1,4 @@
-//! Starts and stops this node's part in the cluster, and lets others use it.
+//! [`Cluster`], the handle that starts, stops and exposes this node's participation in the cluster.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -38,16 +38,16 @@ use crate::wire::cluster::{DrainRequest, RemoveRequest, TransferRequest};
 
 use super::PeerClient;
 
-/// How long clients wait for a node that has not written its start to the log.
+/// How long clients wait for this node's startup to be recorded in the log.
 const ANNOUNCING: Duration = Duration::from_secs(5);
 
-/// This node in its cluster, or alone. Clones are handles to the same one.
+/// This node's view of its cluster, which may consist of itself alone. Clones share it.
 #[derive(Clone)]
 pub struct Cluster {
     pub(super) group: OpenraftGroup,
     pub(super) views: Views,
     pub(super) marks: Marks,
-    /// Lists that begin together share a mark.
+    /// Listings that start at the same time share one pinned snapshot.
     pub(super) moments: CoalescedQuery<Option<u64>>,
     pub(super) heartbeats: HeartbeatTable,
     pub(super) admin: MembershipAdmin,
@@ -108,7 +108,7 @@ impl Cluster {
         }
     }
 
-    /// The incarnation of this process, as soon as it is in the log.
+    /// Waits until this process's incarnation is in the log, and returns it.
     pub(super) async fn announced(&self) -> Option<u64> {
         let mut incarnation = self.incarnation.subscribe();
         *incarnation.wait_for(Option::is_some).await.ok()?
@@ -118,13 +118,13 @@ impl Cluster {
         &self.group
     }
 
-    /// Writes no newer format before there are so many members: some of them do not know it.
+    /// Holds back format upgrades until the cluster has this many members, because some of them may
+    /// not support the newer format.
     pub fn await_members(&self, members: usize) {
         self.admin.await_members(members);
     }
 
-    /// Starts the background tasks of a node that is not alone. Other nodes reach it at
-    /// `advertise`.
+    /// Starts the background tasks of a clustered node. Other nodes reach it at `advertise`.
     pub async fn start(&self, config: &config::Cluster, advertise: String) {
         let milliseconds = Duration::from_millis;
         let remove =
@@ -169,8 +169,8 @@ impl Cluster {
         tasks.push(tokio::spawn(failover.run()));
     }
 
-    /// Writes the start of a standalone node to the log, and raises the format to the newest that
-    /// it knows.
+    /// Records the startup of a standalone node in the log, and raises the format to the newest
+    /// that it supports.
     pub async fn announce_alone(&self) -> Result<(), RaftCallError> {
         if self.views.load().nodes.format() < self.own.formats.1 {
             self.write(Nodes::Raise(self.own.formats.1), Some(self.own.formats.1))
@@ -178,7 +178,7 @@ impl Cluster {
         }
         let incarnation = self.write(self.own.up(), None).await?;
         self.incarnation.send_replace(Some(incarnation));
-        // The other members of the cluster that this node was recovered from.
+        // Mark the other members of the cluster that this node was recovered from as down.
         let state = self.views.load_full();
         for gone in state
             .nodes
@@ -194,7 +194,7 @@ impl Cluster {
             )
             .await?;
         }
-        // A node that is alone has no leader that does it.
+        // A standalone node runs no reconciler, so it removes orphaned sessions itself.
         while let Some((node, incarnation)) = self.orphaned() {
             self.write(Nodes::Down { node, incarnation }, None).await?;
         }
@@ -218,14 +218,14 @@ impl Cluster {
         timeout(ANNOUNCING, announced).await.ok()?.ok()?.to_owned()
     }
 
-    /// Whether the state has this process as up.
+    /// Whether the replicated state lists this incarnation as up.
     pub fn is_up(&self) -> bool {
         self.incarnation
             .borrow()
             .is_some_and(|incarnation| self.views.load().nodes.is_up(self.own.uuid, incarnation))
     }
 
-    /// Waits until the cluster has removed this node; the reason.
+    /// Waits until the cluster has removed this node, and returns the reason.
     pub async fn stopped(&self) -> String {
         let mut stopped = self.stopped.subscribe();
         // The sender lives as long as `self`.
@@ -237,8 +237,8 @@ impl Cluster {
             .unwrap_or_default()
     }
 
-    /// Transfers leadership to this voter, or to the one with the longest log; the new leader. Any
-    /// node passes this on to the leader.
+    /// Transfers leadership to the voter `to`, or else to the one with the longest log, and returns
+    /// the new leader. A follower forwards the request to the leader.
     pub async fn transfer_leadership(
         &self,
         to: Option<NodeId>,
@@ -261,8 +261,8 @@ impl Cluster {
             .map_or(Ok(answer.to), |why| Err(AdminError::Refused(why)))
     }
 
-    /// Removes a node from the cluster for good. Any node passes this on to the leader. With `force`
-    /// it does so even if that leaves uploaded files on too few nodes.
+    /// Permanently removes a node from the cluster. A follower forwards the request to the leader.
+    /// With `force`, the node is removed even if that leaves uploaded files under-replicated.
     pub async fn remove_node(
         &self,
         node: NodeId,
@@ -298,7 +298,7 @@ impl Cluster {
             .map_or(Ok(()), |why| Err(AdminError::Refused(why)))
     }
 
-    /// Prepares a member for its stop, or uses it again; its UUID.
+    /// Drains a member before it is stopped, or undrains it. Returns its UUID.
     pub async fn drain_member(&self, node: NodeId, draining: bool) -> Result<Uuid, AdminError> {
         let unknown = || AdminError::Refused(format!("there is no node {node}"));
         let at = self.group.address_of(node).ok_or_else(unknown)?;
@@ -339,8 +339,9 @@ impl Cluster {
         }
     }
 
-    /// Prepares this node for its stop, or uses it again. Load balancers send new requests to others
-    /// than a drained node, and another voter leads, even if this one is the senior.
+    /// Drains this node before it is stopped, or undrains it. Load balancers send no new requests
+    /// to a drained node, and another voter takes over leadership, even if this one is the senior
+    /// member.
     pub async fn set_draining(&self, draining: bool) {
         match draining {
             true => self.leaving().resign_leadership().await,
@@ -352,7 +353,7 @@ impl Cluster {
         self.own.is_draining()
     }
 
-    /// Stops the background tasks, and writes to the log that this process ends.
+    /// Stops the background tasks and records this process's shutdown in the log.
     pub async fn leave(&self) {
         for task in self.tasks.lock().await.drain(..) {
             task.abort();

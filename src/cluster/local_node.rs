@@ -1,4 +1,5 @@
-//! Describes this node to the others, and encodes commands about nodes for the log.
+//! This node's identity as announced to its peers, and the encoding of node commands as log
+//! entries.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -25,7 +26,7 @@ pub struct LocalNode {
     /// The oldest and the newest store format that this node may use.
     pub formats: (u8, u8),
     pub data_dir: PathBuf,
-    /// Whether this process is about to stop. It must not become the leader again.
+    /// Whether this node is draining. A draining node must not become the leader again.
     pub draining: Arc<AtomicBool>,
 }
 
@@ -34,7 +35,7 @@ impl LocalNode {
         self.draining.load(Ordering::Relaxed)
     }
 
-    /// The command that a process of this node has started.
+    /// The command that announces that a process of this node has started.
     pub fn up(&self) -> Nodes {
         Nodes::Up {
             node: self.uuid,
@@ -44,7 +45,7 @@ impl LocalNode {
     }
 }
 
-/// Encodes a command in this format, or in the one that the cluster writes now.
+/// Encodes a command in `format`, or in the cluster's current store format if that is `None`.
 pub fn encode<G: RaftClient>(
     group: &G,
     views: &Views,
@@ -53,7 +54,7 @@ pub fn encode<G: RaftClient>(
     format: Option<u8>,
 ) -> Result<Bytes, RaftCallError> {
     let state = views.load();
-    // Commands about nodes have no use for the domain; before it is known any will do.
+    // Node commands ignore the domain, so any value will do until it is configured.
     let domain = state
         .properties
         .value(DOMAIN)

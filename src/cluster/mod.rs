@@ -1,21 +1,21 @@
-//! Connects the nodes: who is a member, who is alive, who leads, and how any node reads and writes.
+//! Clustering: membership, liveness, leadership, and reads and writes from any node.
 //!
 //! ```text
 //! client       writes to the log, and linearizable reads, from any node
-//! liveness     heartbeats and the majority lease, a dead leader's replacement, a node's start and stop
-//! membership   creating and joining a cluster, and what the leader does for it: plan, reconciler, admin
+//! liveness     heartbeats and the quorum lease, leader failover, a node's startup and shutdown
+//! membership   creating and joining a cluster, and the leader's part in it: plan, reconciler, admin
 //! rpc          calls to other nodes
-//! quota        limits for requests at all nodes together
-//! relay        messages from node to node outside the log
+//! quota        cluster-wide request limits
+//! relay        node-to-node messages outside the log
 //! files        uploaded files, which are not in the log either: transfer, inventory, the guard on membership changes
-//! raft_group   what the code above needs of Raft; openraft_group implements it, and so does the simulation
+//! raft_group   what the code above needs from Raft; openraft_group implements it, and so does the simulation
 //! server       calls from other nodes
 //! status       the cluster as operators see it
 //! restart      which node can be restarted next
 //! comparison   whether the nodes have the same data
 //! ```
 //!
-//! A standalone node is a Raft group with one voter. The same code runs there.
+//! A standalone node is a Raft group with one voter, and runs the same code.
 
 mod client;
 pub mod comparison;
@@ -58,8 +58,8 @@ pub use server::ClusterService;
 pub use status::{MemberStatus, Overview, Upgrade};
 pub use uploads::NotKept;
 
-/// Why the cluster does not answer now. A write may have been carried out or not, so a retry needs
-/// the same id.
+/// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
+/// a retry must use the same request id.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unavailable {
     #[error("no contact with a majority")]
@@ -70,7 +70,7 @@ pub enum Unavailable {
     Stopped(String),
     #[error(transparent)]
     OverBudget(crate::state::budget::OverBudget),
-    /// Some nodes run a release that cannot do this. The text says what is missing.
+    /// Some nodes run a release that does not support this. The text says what is missing.
     #[error("{0}")]
     TooOld(String),
 }

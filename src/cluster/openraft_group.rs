@@ -24,22 +24,22 @@ use crate::base::system::uptime;
 use crate::raft::{Address, ElectionHints, Node, NodeId, Payload, PeerAddresses};
 use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 
-/// The longest [`RaftClient::backoff`].
+/// The maximum wait in [`RaftClient::backoff`].
 const BACKOFF: Duration = Duration::from_millis(25);
 
-/// Clones are handles to the same one.
+/// A Raft group backed by openraft. Clones share the same state.
 #[derive(Clone)]
 pub struct OpenraftGroup {
     node: Node,
     calls: Option<PeerClient>,
     lease: MajorityLease,
     rounds: CoalescedQuery<Result<u64, RaftCallError>>,
-    /// When this node started, by the clock of [`uptime`].
+    /// When this node started, on the [`uptime`] clock.
     begun: Duration,
 }
 
 impl OpenraftGroup {
-    /// A standalone node.
+    /// Creates the group for a standalone node.
     pub fn alone(node: Node) -> Self {
         Self {
             node,
@@ -50,7 +50,7 @@ impl OpenraftGroup {
         }
     }
 
-    /// A node of a cluster. It has no majority lease yet.
+    /// Creates the group for a cluster member, which starts without a majority lease.
     pub fn among(node: Node, calls: PeerClient) -> Self {
         Self {
             node,
@@ -61,17 +61,17 @@ impl OpenraftGroup {
         }
     }
 
-    /// This node's Raft.
+    /// The local Raft node.
     pub fn node(&self) -> &Node {
         &self.node
     }
 
-    /// Whether this node may serve.
+    /// The lease that determines whether this node may serve clients.
     pub fn lease(&self) -> &MajorityLease {
         &self.lease
     }
 
-    /// The connections to other nodes.
+    /// The RPC client for other nodes.
     ///
     /// # Errors
     /// This node is standalone.
@@ -93,7 +93,7 @@ impl OpenraftGroup {
             .map(|member| member.id)
     }
 
-    /// Waits until another leader is known: a call to the old one need not wait for an answer.
+    /// Waits until `leader` is no longer the known leader, so that an RPC to it can be abandoned.
     async fn replaced(&self, leader: NodeId) {
         let mut metrics = self.node.raft().server_metrics();
         while metrics.borrow_watched().current_leader == Some(leader) {
@@ -147,8 +147,8 @@ impl RaftClient for OpenraftGroup {
         }
     }
 
-    /// One question to a majority serves all callers that wait. A single voter needs no question:
-    /// what it has applied is all that is committed.
+    /// Concurrent callers share one ReadIndex round. A single voter skips the round, because it has
+    /// applied everything that is committed.
     async fn read_index(&self) -> Result<u64, RaftCallError> {
         if self.node.is_only_voter() {
             return Ok(self.applied());
@@ -306,7 +306,7 @@ impl RaftMember for OpenraftGroup {
         let calls = self.calls().map_err(|error| for_now(&error))?;
         let answer = tokio::select! {
             answer = calls.heartbeat(leader, &address, heartbeat) => answer,
-            () = self.replaced(leader) => return Err(for_now(&"another node leads")),
+            () = self.replaced(leader) => return Err(for_now(&"the leader has changed")),
         };
         answer.map_err(|status| match status.code() {
             Code::FailedPrecondition => HeartbeatError::Removed(status.message().to_owned()),
@@ -337,7 +337,7 @@ impl RaftMember for OpenraftGroup {
     }
 }
 
-/// The error of the connection that caused this status.
+/// The kind of the I/O error that caused this status.
 fn io_error(status: &Status) -> io::ErrorKind {
     let mut error: &dyn std::error::Error = status;
     loop {
@@ -402,7 +402,7 @@ mod tests {
     use crate::config::Store;
     use crate::raft::{self, StartMode};
 
-    /// A stopping node still tries to reach the others. It must not do so without a pause.
+    /// A stopping node still tries to reach its peers, and must not busy-loop while doing so.
     #[tokio::test(flavor = "multi_thread")]
     async fn backoff_waits_although_raft_has_stopped() {
         let (dir, store) = (tempfile::tempdir().unwrap(), Store::default());
@@ -419,7 +419,7 @@ mod tests {
         if members.leader() == Some(leader) {
             assert!(
                 timeout(BACKOFF, members.replaced(leader)).await.is_err(),
-                "nobody else is known to lead"
+                "no other leader is known"
             );
         }
     }

@@ -1,9 +1,8 @@
-//! Limits for the whole cluster: how many requests somebody has in a window of time, at all nodes
-//! together.
+//! Cluster-wide rate limits: the number of requests allowed per time window, across all nodes.
 //!
-//! The leader hands out shares of what is left, and a node asks again when its share is used up.
-//! Shares get smaller towards the end, so little is left over at other nodes. A new leader begins a
-//! new window.
+//! The leader grants shares of the remaining budget, and a node requests another share when it has
+//! used up its own. Shares shrink with the budget, so little is stranded on other nodes. A new
+//! leader starts a new window.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +12,7 @@ use super::Cluster;
 use super::raft_group::{RaftClient, RaftMember};
 use crate::wire::cluster::{ShareRequest, ShareResponse};
 
-/// The leader gives this part of what is left.
+/// Each share is the remaining budget divided by this, rounded up.
 const PART: u32 = 32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,34 +21,34 @@ pub struct Quota {
     pub window: Duration,
 }
 
-/// What is left of a quota: of the whole at the leader, or of a share at any node.
+/// The remainder of a quota: of the cluster-wide total on the leader, or of a share on any node.
 #[derive(Clone, Copy, Debug)]
 struct Left {
     quota: Quota,
     requests: u32,
     /// When the window ends, in the monotonic time of this process.
     end: Duration,
-    /// Whether the leader had no more to give.
+    /// Whether the leader had no budget left to grant.
     is_last: bool,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 enum Spent {
     Yes,
-    /// The quota is used up for so long.
+    /// The quota is exhausted for this long.
     No(Duration),
-    /// The leader may have more.
+    /// The local share is used up, but the leader may have more.
     Ask,
 }
 
-/// By name. What is over is removed when something is added, so there is one entry for each name in
-/// use.
+/// Budgets by quota name. Expired entries are removed on insertion, so there is one entry per name
+/// in use.
 type Table = Arc<Mutex<HashMap<String, Left>>>;
 
-/// Clones share the tables.
+/// This node's quota budgets. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Quotas {
-    /// What this node hands out while it leads.
+    /// The cluster-wide budgets from which this node grants shares while it is the leader.
     whole: Table,
     shares: Table,
 }
@@ -65,7 +64,7 @@ impl Left {
 }
 
 impl Quotas {
-    /// Takes a share from the whole. The window lasts as long as is returned with it.
+    /// Grants a share of the cluster-wide budget. Returns its size and the time left in the window.
     fn hand_out(&self, name: &str, quota: Quota, now: Duration) -> (u32, Duration) {
         let mut whole = lock(&self.whole);
         let open = whole.get(name).filter(|left| left.is_of(quota, now));
@@ -94,7 +93,7 @@ impl Quotas {
         }
     }
 
-    /// Adds a share that the leader has given.
+    /// Adds a share granted by the leader.
     fn receive(&self, name: &str, quota: Quota, now: Duration, (more, lasts): (u32, Duration)) {
         let mut shares = lock(&self.shares);
         shares.retain(|_, left| now < left.end);
@@ -110,9 +109,10 @@ impl Quotas {
 }
 
 impl Cluster {
-    /// Uses one request of a quota. If it is used up, the answer is how long it stays so.
+    /// Spends one request of a quota. If the quota is exhausted, returns the time until it resets.
     ///
-    /// Without a leader nothing is counted. Then the request can only read what this node has.
+    /// Nothing is counted while there is no leader, when a request can only read local state
+    /// anyway.
     pub async fn spend(&self, name: &str, quota: Quota) -> Option<Duration> {
         loop {
             match self.quotas.spend(name, quota, self.group.now()) {
@@ -141,7 +141,7 @@ impl Cluster {
         share.requests.map(|requests| (requests, lasts))
     }
 
-    /// Answers another node.
+    /// Handles another node's request for a share.
     pub(super) fn share(&self, request: &ShareRequest) -> ShareResponse {
         if self.group.leader() != Some(self.group.me()) {
             return ShareResponse::default();
@@ -172,7 +172,7 @@ mod tests {
         window: Duration::from_secs(60),
     };
 
-    /// How many requests pass at this node before it has to wait.
+    /// Returns how many requests, up to `max`, this node allows before it throttles.
     fn drain(leader: &Quotas, node: &Quotas, now: Duration, most: u32) -> u32 {
         let mut passed = 0;
         while passed < most {

@@ -1,7 +1,7 @@
-//! What the rules of the cluster need of Raft, of other nodes and of time.
+//! Traits that abstract Raft, peer RPCs and time for the cluster logic.
 //!
-//! The rules are written against these traits, so that the same code runs over real nodes and in a
-//! simulation.
+//! The cluster logic is written against these traits, so that the same code runs on real nodes and
+//! in the simulation.
 
 use std::fmt::Display;
 use std::future::{self, Future};
@@ -17,11 +17,11 @@ use uuid::Uuid;
 use crate::raft::{Address, ElectionHints, NodeId, PeerAddresses};
 use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 
-/// A member, as Raft's membership has it.
+/// A member in the Raft membership configuration.
 #[derive(Clone, Debug)]
 pub struct GroupMember {
     pub id: NodeId,
-    /// A standalone node has none.
+    /// `None` for a standalone node.
     pub address: Option<Address>,
     pub voter: bool,
 }
@@ -29,14 +29,15 @@ pub struct GroupMember {
 /// Why a call to Raft failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RaftCallError {
-    /// The node that was asked does not lead, is not sure to, or cannot be reached. It is not known
-    /// whether the call took effect. Try again.
+    /// The target node is not the leader, cannot confirm its leadership, or is unreachable. The
+    /// call may or may not have taken effect, and should be retried.
     Retry,
     /// Raft has stopped on this node.
     Stopped(String),
 }
 
-/// Only a fatal error stops this node. After any other one, another node may be the leader.
+/// Maps an openraft error. Only a fatal error means that this node has stopped; any other is
+/// retryable, because another node may be the leader.
 pub fn call_error<C: RaftTypeConfig, E: Display>(error: RaftError<C, E>) -> RaftCallError {
     match error {
         RaftError::APIError(_) => RaftCallError::Retry,
@@ -47,7 +48,7 @@ pub fn call_error<C: RaftTypeConfig, E: Display>(error: RaftError<C, E>) -> Raft
 /// Why a heartbeat failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HeartbeatError {
-    /// Try again.
+    /// A transient failure that should be retried.
     Temporary(String),
     /// The cluster has removed this node, or another process runs as the same node.
     Removed(String),
@@ -55,19 +56,19 @@ pub enum HeartbeatError {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftStatus {
-    /// As far as this node knows.
+    /// The leader known to this node.
     pub leader: Option<NodeId>,
     pub term: u64,
     pub last_log: u64,
     pub change: MembershipChange,
 }
 
-/// How far a membership change is. A change of the voters has two steps (Raft paper, section 6):
-/// first a joint configuration of old and new voters, then the new ones alone.
+/// The progress of a membership change. Changing the voters takes two steps (Raft paper, section
+/// 6): first a joint configuration of old and new voters, then the new ones alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MembershipChange {
     None,
-    /// An entry is in the log and not committed.
+    /// A membership entry is in the log but not yet committed.
     InProgress,
     /// The joint configuration is committed. The leader that began the change may be gone.
     Joint,
@@ -84,27 +85,27 @@ impl MembershipChange {
     }
 }
 
-/// What reading and writing need.
+/// The operations needed for reads and writes.
 pub trait RaftClient: Clone + Send + Sync + 'static {
     fn me(&self) -> NodeId;
 
-    /// As far as this node knows.
+    /// The leader known to this node.
     fn leader(&self) -> Option<NodeId>;
 
-    /// Waits for a new leader, but not longer than a caller would notice. Use it between attempts.
+    /// Waits briefly, or until the leader changes. Use it between retries.
     fn backoff(&self) -> impl Future<Output = ()> + Send;
 
-    /// Writes to this node's log; the index of the applied entry.
+    /// Appends to this node's log, and returns the entry's index once it is applied.
     fn write(&self, payload: Bytes) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
 
-    /// The same at the leader, another node.
+    /// Like `write`, but forwards the entry to a remote leader.
     fn write_at(
         &self,
         leader: NodeId,
         payload: Bytes,
     ) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
 
-    /// The same wherever the leader is. One attempt.
+    /// Writes through the current leader, local or remote. Makes a single attempt.
     fn write_anywhere(
         &self,
         payload: Bytes,
@@ -118,10 +119,11 @@ pub trait RaftClient: Clone + Send + Sync + 'static {
         }
     }
 
-    /// The index that a new read must include, after a majority has confirmed that this node leads.
+    /// The index that a linearizable read must include, once a quorum has confirmed this node's
+    /// leadership.
     fn read_index(&self) -> impl Future<Output = Result<u64, RaftCallError>> + Send;
 
-    /// The same, from the leader, another node.
+    /// Like `read_index`, but queries a remote leader.
     fn read_index_at(
         &self,
         leader: NodeId,
@@ -131,10 +133,10 @@ pub trait RaftClient: Clone + Send + Sync + 'static {
 
     fn wait_applied(&self, index: u64) -> impl Future<Output = ()> + Send;
 
-    /// Waits until the majority lease is over; see [`super::liveness::lease::MajorityLease`].
+    /// Waits until the majority lease expires; see [`super::liveness::lease::MajorityLease`].
     fn lease_lost(&self) -> impl Future<Output = ()> + Send;
 
-    /// The result of `work`, or `None` if it takes longer.
+    /// The result of `work`, or `None` if it takes longer than `limit`.
     fn within<T: Send>(
         &self,
         limit: Duration,
@@ -142,17 +144,17 @@ pub trait RaftClient: Clone + Send + Sync + 'static {
     ) -> impl Future<Output = Option<T>> + Send;
 }
 
-/// What heartbeats and changes of the membership need besides.
+/// The additional operations needed for heartbeats and membership changes.
 pub trait RaftMember: RaftClient {
     fn cluster(&self) -> Uuid;
 
     /// The monotonic time of this process.
     fn now(&self) -> Duration;
 
-    /// Makes the majority lease end at this time; `None` ends it now.
+    /// Sets the expiry of the majority lease; `None` expires it immediately.
     fn set_lease(&self, end: Option<Duration>);
 
-    /// Whether that lease is valid.
+    /// Whether the majority lease is valid.
     fn has_lease(&self) -> bool;
 
     fn raft_status(&self) -> RaftStatus;
@@ -160,13 +162,13 @@ pub trait RaftMember: RaftClient {
     /// All members, by id.
     fn members(&self) -> Vec<GroupMember>;
 
-    /// The addresses of members, also of those that have moved.
+    /// The addresses of members, including address changes that they have reported.
     fn peer_addresses(&self) -> &PeerAddresses;
 
-    /// The other voter with the longest log, if this node leads.
+    /// The other voter with the longest log, if this node is the leader.
     fn most_up_to_date(&self) -> Option<NodeId>;
 
-    /// Writes an empty entry; its index.
+    /// Writes a no-op entry and returns its index.
     fn write_noop(&self) -> impl Future<Output = Result<u64, String>> + Send;
 
     fn add_learner(
@@ -184,7 +186,7 @@ pub trait RaftMember: RaftClient {
     /// Starts a leadership transfer, which may fail.
     fn transfer(&self, to: NodeId) -> impl Future<Output = Result<(), String>> + Send;
 
-    /// Sends a heartbeat to the leader, another node; the leader's commit index.
+    /// Sends a heartbeat to a remote leader and returns the leader's commit index.
     fn heartbeat(
         &self,
         leader: NodeId,
@@ -198,16 +200,16 @@ pub trait RaftMember: RaftClient {
         request: JoinRequest,
     ) -> impl Future<Output = Result<JoinResponse, String>> + Send;
 
-    /// The same for a node of which only the address is known. It must be in this cluster.
+    /// Like `join`, for a node known only by its address. It must belong to this cluster.
     fn join_via(
         &self,
         at: &str,
         request: JoinRequest,
     ) -> impl Future<Output = Result<JoinResponse, String>> + Send;
 
-    /// Pings another node, and waits for the answer without a limit. The error
+    /// Pings another node and waits for the response without a timeout. The error
     /// [`io::ErrorKind::ConnectionRefused`] means that the connection was closed and nothing
-    /// listens there any more.
+    /// listens at that address any more.
     fn ping(&self, node: NodeId) -> impl Future<Output = Result<(), io::ErrorKind>> + Send;
 
     fn address_of(&self, id: NodeId) -> Option<Address> {
@@ -231,7 +233,7 @@ pub trait RaftMember: RaftClient {
     }
 }
 
-/// What replacing a leader needs besides.
+/// The additional operations needed for leader failover.
 pub trait RaftCandidate: RaftMember {
     fn election_hints(&self) -> &ElectionHints;
 
@@ -239,18 +241,18 @@ pub trait RaftCandidate: RaftMember {
 
     fn term(&self) -> u64;
 
-    /// Waits until this holds for the known leader and the term.
+    /// Waits until `condition` holds for the known leader and the term.
     fn wait_for_leader(
         &self,
         condition: impl Fn(Option<NodeId>, u64) -> bool + Send,
     ) -> impl Future<Output = ()> + Send;
 
-    /// Stands for election at once, without a pre-vote. The others vote even if they heard of a
-    /// leader a moment ago.
+    /// Starts an election immediately, without a pre-vote. The other voters vote even if they have
+    /// recently heard from a leader.
     fn campaign(&self) -> impl Future<Output = ()> + Send;
 }
 
-/// The index that a new read must include, if this node leads and a majority confirms it.
+/// The read index, if this node is the leader and a quorum confirms it.
 pub async fn confirmed(group: &impl RaftClient) -> Option<u64> {
     if group.leader() != Some(group.me()) {
         return None;
@@ -258,8 +260,7 @@ pub async fn confirmed(group: &impl RaftClient) -> Option<u64> {
     group.read_index().await.ok()
 }
 
-/// Waits for ever if Raft has stopped. Otherwise callers that wait for a change would loop without
-/// a pause.
+/// Never completes if Raft has stopped, so that callers waiting for a change do not busy-loop.
 pub async fn heard_on<E>(changed: Result<(), E>) {
     if changed.is_err() {
         future::pending().await

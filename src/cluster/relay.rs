@@ -1,8 +1,8 @@
-//! Sends messages from node to node, outside the log.
+//! Best-effort messaging between nodes, outside the Raft log.
 //!
-//! "Is typing" or a request from one client to another need not survive a node, and would cost a
-//! log entry each. They may be lost. But they keep their order, and never come before what the
-//! sender had applied from the log. That a node is gone is an event in the log
+//! Chat states and client-to-client requests need not survive a node failure, and would cost a log
+//! entry each. Such messages ("parcels") may be lost, but they stay in order and never overtake the
+//! log entries that the sender had applied. Node failures are reported through the log
 //! ([`crate::state::Event::NodeDown`]).
 
 use std::collections::HashMap;
@@ -24,21 +24,21 @@ use crate::wire::relay::relay_client::RelayClient;
 use crate::wire::relay::relay_server::{Relay as Receives, RelayServer};
 use crate::wire::relay::{Delivered, Parcels};
 
-/// The most parcels that wait for one node,
+/// The maximum number of parcels queued for one node.
 const PARCELS_MAX: usize = 4096;
-/// and the most bytes.
+/// The maximum number of bytes queued for one node.
 const BYTES_MAX: usize = 4 << 20;
-/// The most parcels in one message.
+/// The maximum number of parcels in one gRPC message.
 const TOGETHER_MAX: usize = 256;
-/// The most deliveries that wait to be received.
+/// The capacity of the queue of incoming deliveries.
 const DELIVERIES_MAX: usize = 16;
 
-/// Why a parcel is not sent.
+/// Why a parcel could not be queued.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RelayError {
     #[error("the node is not up")]
     Gone,
-    #[error("too much waits for the node")]
+    #[error("the queue for the node is full")]
     Full,
 }
 
@@ -49,7 +49,7 @@ pub struct Delivery {
     pub contents: Vec<Bytes>,
 }
 
-/// Clones share the same queues.
+/// The relay's queues. Clones share them.
 #[derive(Clone)]
 pub struct Relay {
     outboxes: Arc<Mutex<HashMap<Uuid, Outbox>>>,
@@ -68,7 +68,7 @@ impl Default for Relay {
     }
 }
 
-/// What waits for one process of a node.
+/// The outgoing queue for one incarnation of a node.
 #[derive(Clone)]
 struct Outbox {
     incarnation: u64,
@@ -126,14 +126,14 @@ impl Cluster {
         outbox.push(content)
     }
 
-    /// The next parcels from other nodes. Bounded queues slow the senders down while nobody calls
-    /// this.
+    /// Receives the next parcels from other nodes. The queues are bounded, so senders get
+    /// backpressure while this is not called.
     pub async fn receive(&self) -> Option<Delivery> {
         self.relay.deliveries.lock().await.recv().await
     }
 
-    /// Waits until nothing listens where another node was. A connection may break without a reason, so
-    /// there are two attempts.
+    /// Waits until another node is unreachable. A connection can break spuriously, so this takes
+    /// two consecutive failed pings.
     pub async fn lost(&self, node: Uuid) {
         let mut failed = 0;
         while let Some(id) = self.group.id_of(node)
@@ -155,7 +155,7 @@ impl Cluster {
         let parcels = self.pack(incarnation, waiting);
         calls.runtime().spawn(async move {
             if let Err(status) = client.deliver(parcels).await {
-                tracing::debug!(%node, %status, "the connection for parcels broke");
+                tracing::debug!(%node, %status, "the relay connection failed");
             }
         });
         Some(Outbox {
@@ -179,7 +179,7 @@ impl Cluster {
         })
     }
 
-    /// Hands parcels on, unless they are for an earlier process of this node.
+    /// Delivers parcels locally, unless they are addressed to an earlier incarnation of this node.
     async fn accept(&self, from: NodeId, parcels: Parcels) {
         if self.announced().await != Some(parcels.incarnation) {
             return;

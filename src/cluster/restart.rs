@@ -1,11 +1,11 @@
-//! Which node can be restarted next, so that nobody is left without service.
+//! Picks the next node of a rolling restart, so that the cluster stays available.
 //!
-//! The console and the command line ask the same rule: following two of them would take two nodes
-//! down.
+//! The console and the CLI share this rule, because following two different ones could take two
+//! nodes down at once.
 
 use crate::telemetry::health::{Check, Severity};
 
-/// A node that is further behind, in log entries, has not caught up.
+/// The maximum lag, in log entries, of a node that counts as caught up.
 pub const BEHIND_MAX: u64 = 1000;
 
 /// Whether a health finding says that uploaded files are still being replicated.
@@ -13,13 +13,13 @@ pub fn awaits_files(check: &str, severity: &str) -> bool {
     check == Check::FileReplication.name() && severity == Severity::Degraded.name()
 }
 
-/// What the rule must know of a node.
+/// The state of a node that determines the restart order.
 #[derive(Clone, Debug)]
 pub struct Candidate {
-    /// Its place in the order of seniority; `None` while it is down.
+    /// Its seniority rank; `None` while it is down.
     pub place: Option<u64>,
     pub voter: bool,
-    /// Whether it answers.
+    /// Whether it responds to status requests.
     pub answers: bool,
     pub draining: bool,
     /// How many log entries it has not applied yet.
@@ -31,15 +31,15 @@ pub struct Candidate {
 /// Why no node can be restarted now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// So few nodes vote.
+    /// The cluster has only this many voters.
     FewVoters(usize),
     NoLeader,
-    /// The node at this position of the list has to come back or catch up first. The text says how
-    /// it is.
+    /// The node at this index in the list has to come back or catch up first. The string describes
+    /// its state.
     Node(usize, &'static str),
 }
 
-/// The position of the node that has run longest, if the others can go on without it.
+/// The index of the longest-running node, if the cluster stays available without it.
 ///
 /// # Errors
 /// See [`Obstacle`].

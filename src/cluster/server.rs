@@ -1,4 +1,4 @@
-//! Answers calls from other nodes.
+//! The gRPC server for cluster RPCs from other nodes.
 
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
@@ -29,19 +29,19 @@ use crate::wire::cluster::{
 };
 use crate::wire::{NodeName, Peer};
 
-/// How many messages of answers wait to be sent.
+/// How many batches of proposal responses may be queued for sending.
 const WAITING: usize = 64;
 const TOGETHER: usize = 256;
 /// How long this node may take to reach the index of a checksum.
 const MARKED: Duration = Duration::from_secs(5);
 
-/// Until the node has joined a cluster, it answers only `Probe`.
+/// The cluster gRPC service. Until the node has joined a cluster, it serves only `Probe`.
 pub struct ClusterService {
     cluster: Arc<OnceLock<Cluster>>,
     identity: Arc<OnceLock<Identity>>,
     uuid: Uuid,
     seeds: String,
-    /// The newest that it may write.
+    /// The newest store format that this node may write.
     format: u8,
 }
 
@@ -80,7 +80,7 @@ fn joined(cluster: &OnceLock<Cluster>) -> Result<&Cluster, Status> {
     cluster.ok_or_else(|| Status::unavailable("this node has not joined yet"))
 }
 
-/// The cluster and the caller, which must be a member.
+/// Returns the cluster and the caller's id. Fails unless the caller is a member.
 pub(super) fn for_member<'c, T>(
     cluster: &'c OnceLock<Cluster>,
     request: &Request<T>,
@@ -103,7 +103,8 @@ fn unavailable(error: impl std::fmt::Debug) -> Status {
     Status::unavailable(format!("{error:?}"))
 }
 
-/// A refusal is part of the answer. A temporary error is a status, and the caller tries again.
+/// A refusal goes into the response body. A temporary error becomes a gRPC status, which the caller
+/// retries.
 fn told<T>(done: Result<T, AdminError>) -> Result<Result<T, String>, Status> {
     match done {
         Ok(done) => Ok(Ok(done)),
@@ -274,10 +275,10 @@ impl Calls for ClusterService {
     }
 }
 
-/// Whether another process still runs at the address that this member had before.
+/// Whether another process is still running as this member at its previous address.
 async fn is_copy(members: &OpenraftGroup, request: &JoinRequest) -> bool {
     if request.process.is_empty() {
-        return false; // a node of a release before
+        return false; // older releases send no process id
     }
     if request.node == members.me() {
         return request.process != process().as_bytes()[..];
@@ -293,8 +294,8 @@ async fn is_copy(members: &OpenraftGroup, request: &JoinRequest) -> bool {
     })
 }
 
-/// Writes proposals to the log in order, and answers as they are applied. Several messages may be
-/// in progress.
+/// Appends proposals to the log in order, and responds as they are applied. Several batches may be
+/// in flight.
 async fn take(
     members: OpenraftGroup,
     mut incoming: Streaming<Proposals>,

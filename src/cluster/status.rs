@@ -1,4 +1,4 @@
-//! Collects what `hearth cluster status` shows: what each member says of itself.
+//! Collects each member's status report for `hearth cluster status`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,11 +25,11 @@ use crate::telemetry::metrics::xmpp::CERTIFICATE_END;
 use crate::telemetry::recent;
 use crate::wire::cluster::{self as wire, StatusRequest, StatusResponse};
 
-/// How long a node may take to answer.
+/// How long a node may take to respond.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How much longer it may take if it has to compute a checksum.
+/// The extra time allowed when it has to compute a checksum.
 const SUMMING: Duration = Duration::from_secs(30);
-/// How long it may take until a mark is in the log, and until this node has applied it.
+/// The timeout for committing a `Mark` entry, and again for applying it locally.
 const MARKING: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug)]
@@ -39,18 +39,18 @@ pub struct MemberStatus {
     pub address: Option<String>,
     /// `None` while it is down.
     pub host: Option<String>,
-    /// Its place in the order of seniority, from 1; `None` while it is down.
+    /// Its seniority rank, starting at 1; `None` while it is down.
     pub place: Option<usize>,
     /// The log index at which its process joined; `None` while it is down.
     pub incarnation: Option<u64>,
     /// When its process joined; `None` while it is down.
     pub joined: Option<Timestamp>,
     pub voter: bool,
-    /// `None` when it did not answer.
+    /// `None` if it did not respond.
     pub report: Option<NodeReport>,
 }
 
-/// What a node says of itself.
+/// The status that a node reports about itself.
 #[derive(Clone, Debug, Default)]
 pub struct NodeReport {
     pub version: String,
@@ -69,9 +69,9 @@ pub struct NodeReport {
     pub memory: u64,
     /// The free space and the size of the disk with its data, in bytes.
     pub disk: [u64; 2],
-    /// How far its clock is ahead of the time of the cluster, in milliseconds.
+    /// How far its clock is ahead of cluster time, in milliseconds.
     pub clock_ahead: i64,
-    /// When its certificate for XMPP clients ends, if it has one.
+    /// When its TLS certificate for XMPP clients expires, if it has one.
     pub certificate_end: Option<Timestamp>,
     /// What its own health checks have found. Older releases send none.
     pub findings: Vec<Finding>,
@@ -87,7 +87,7 @@ impl NodeReport {
     }
 }
 
-/// The cluster, as the node that was asked sees it.
+/// The cluster as seen by the queried node.
 #[derive(Clone, Debug)]
 pub struct Overview {
     pub cluster: Uuid,
@@ -103,23 +103,24 @@ pub struct Overview {
     pub members: Vec<MemberStatus>,
 }
 
-/// Why a cluster does not write a newer store format yet.
+/// A pending upgrade to a newer store format.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Upgrade {
     pub format: u32,
-    /// The members that are not ready for it, each with the reason. Without any it comes at once.
+    /// The members that are not ready for it, each with the reason. If there are none, the upgrade
+    /// happens immediately.
     pub waits_for: Vec<(NodeId, String)>,
 }
 
 impl Overview {
-    /// The names of the members for people, in their order.
+    /// The display names of the members, in order.
     pub fn names(&self) -> Vec<String> {
         let members = self.members.iter();
         let nodes = members.map(|one| (one.host.as_deref(), one.address.as_deref(), one.id));
         verdict::names(&nodes.collect::<Vec<_>>())
     }
 
-    /// The format that comes next; `None` if no member knows a newer one.
+    /// The next store format upgrade; `None` if no member supports a newer format.
     pub fn next_format(&self) -> Option<Upgrade> {
         let known = |member: &MemberStatus| Some(member.report.as_ref()?.known_format);
         let format = u32::from(self.format) + 1;
@@ -163,8 +164,8 @@ impl Cluster {
         self.group.node().findings()
     }
 
-    /// With `checksum_at`, the answer has the checksum of the state at that marked index. It is
-    /// missing if this node does not get there in time.
+    /// This node's status. With `checksum_at`, it includes the checksum of the snapshot pinned at
+    /// that index, unless this node does not reach the index within `limit`.
     pub async fn own_status(&self, checksum_at: Option<u64>, limit: Duration) -> StatusResponse {
         let checksum = match checksum_at {
             Some(index) => self.checksum(index, limit).await,
@@ -272,7 +273,7 @@ impl Cluster {
         }
     }
 
-    /// The last warnings of a member, oldest first; `None` when it does not answer.
+    /// A member's recent warnings, oldest first; `None` if it does not respond.
     pub async fn warnings(&self, of: NodeId) -> Option<Vec<String>> {
         if of == self.group.me() {
             return Some(recent::warnings());
@@ -286,24 +287,26 @@ impl Cluster {
         Some(answer.warnings)
     }
 
-    /// Writes a mark to the log: every node keeps its state at that index until the next mark.
+    /// Writes a `Mark` entry to the log, which makes every node pin a snapshot of its state at that
+    /// index.
     async fn mark(&self) -> Result<u64, RaftCallError> {
         let payload =
             local_node::encode(&self.group, &self.views, Uuid::new_v4(), Nodes::Mark, None)?;
         self.group.write_anywhere(payload).await
     }
 
-    /// The state of this log index, if this node has it pinned. Reading it keeps it pinned.
+    /// The snapshot pinned at this log index, if any. Reading it keeps it pinned.
     pub fn moment(&self, index: u64) -> Option<Arc<State>> {
         self.marks.read(index)
     }
 
-    /// The state of this log index, if it was pinned so recently that a new list can share it.
+    /// The snapshot at this log index, if it was pinned recently enough for a new listing to share
+    /// it.
     pub fn recent_moment(&self, index: u64) -> Option<Arc<State>> {
         self.marks.get_recent(index)
     }
 
-    /// Has every node keep the state of a log index from now on. `None` if the log does not answer.
+    /// Pins a new snapshot on every node. `None` if the log write fails or times out.
     pub async fn new_moment(&self) -> Option<Arc<State>> {
         let cluster = self.clone();
         let mark = move || async move { cluster.mark().await.ok() };
@@ -369,12 +372,12 @@ impl Cluster {
     }
 }
 
-/// `last` is the newest index of all logs.
+/// `last` is the highest log index of any member.
 fn report(own: StatusResponse, last: u64, marked: Option<u64>) -> NodeReport {
     NodeReport {
         version: own.version,
         formats: [own.oldest_format, own.newest_format],
-        // Releases before format 2 do not tell it.
+        // Releases before format 2 do not report it.
         known_format: own.known_format.max(own.newest_format),
         last_log: own.last_log,
         applied: own.applied,
@@ -433,7 +436,7 @@ fn decode_worker(worker: wire::WorkerStatus) -> WorkerStatus {
 mod tests {
     use super::*;
 
-    /// The newest format that a member may use, and the newest that it knows.
+    /// `formats` is the newest format that the member may use, and the newest that it knows.
     fn member(id: NodeId, formats: Option<(u32, u32)>) -> MemberStatus {
         let report = formats.map(|(newest, known_format)| NodeReport {
             version: "0.1.0".into(),

@@ -1,7 +1,8 @@
-//! Takes the bytes of new files. A node without room on its disk passes them on to one that has it, while
-//! the client sends them.
+//! Receives file uploads. A node that is out of disk space streams the upload on to a node that has
+//! space, while the client is still sending.
 //!
-//! The other node is asked first, and then fetches the upload from here as it would a file.
+//! The upload is first offered to the other node, which then fetches it from this one like any
+//! file.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,25 +23,26 @@ use crate::raft::{NodeId, NotReceived};
 use crate::state::files::FileHash;
 use crate::wire::files::TakeRequest;
 
-/// How many pieces of an upload wait for the other node.
+/// How many chunks of an upload are buffered for the other node.
 const WAITING: usize = 4;
-/// How long an upload may stand still for the other node. A client may for a minute.
+/// How long the other node waits on a stalled upload. It exceeds the one minute allowed to a
+/// client.
 const STANDSTILL: Duration = Duration::from_secs(90);
 
-/// Why a majority does not have a new file.
+/// Why an upload was not stored on a quorum.
 #[derive(Debug, thiserror::Error)]
 pub enum NotKept<E> {
-    #[error("the file is not taken: {0}")]
+    #[error("cannot receive the file: {0}")]
     NotReceived(#[from] NotReceived<E>),
-    #[error("too few nodes can take the file now")]
+    #[error("too few nodes are available to store the file")]
     NoMajority,
 }
 
-/// Uploads that another node can fetch here, by names that nobody guesses. Clones share them.
+/// Uploads that another node can fetch from this one, under unguessable names. Clones share them.
 #[derive(Clone, Default)]
 pub struct Uploads(Arc<Mutex<HashMap<FileHash, Pieces>>>);
 
-/// An upload that waits for a node with room. It is forgotten when this is dropped.
+/// An upload offered to nodes with disk space. Dropping this withdraws the offer.
 struct Offer(Uploads, FileHash);
 
 impl Uploads {
@@ -54,7 +56,7 @@ impl Uploads {
         Some(Offer(self.clone(), name))
     }
 
-    /// The bytes of an upload, for the first who asks.
+    /// Claims the stream of an upload. Only the first caller gets it.
     pub fn take(&self, name: &FileHash) -> Option<Pieces> {
         self.lock().remove(name)
     }
@@ -73,7 +75,7 @@ impl Drop for Offer {
 }
 
 impl Cluster {
-    /// Takes the bytes of a new file. When this returns, a majority has them on disk.
+    /// Stores a new file. On success, a quorum has it on disk.
     ///
     /// # Errors
     /// See [`NotKept`].
@@ -110,7 +112,7 @@ impl Cluster {
             while let Some(piece) = pieces.next().await {
                 let piece = piece.map_err(NotReceived::Broken)?;
                 if feed.send_timeout(piece, KEEPING).await.is_err() {
-                    break; // the other node has stopped, and says why
+                    break; // the other node has stopped reading, and its response has the reason
                 }
             }
             drop(feed);
@@ -124,17 +126,17 @@ impl Cluster {
         }
     }
 
-    /// Asks one node after another, until one takes the upload.
+    /// Offers the upload to one node after another until one accepts it.
     async fn find_room<E>(&self, offer: &Offer, size: u64) -> Result<FileHash, NotKept<E>> {
         let members = self.group.members().into_iter();
         for member in members.filter(|member| member.id != self.group.me()) {
             match self.ask_to_take(member.id, offer, size).await {
                 Ok(hash) => return Ok(hash),
                 Err(status) if offer.is_taken() => {
-                    tracing::warn!(%status, "another node has not taken an upload");
+                    tracing::warn!(%status, "cannot forward an upload to another node");
                     return Err(NotKept::NoMajority);
                 }
-                Err(_) => {} // it has no room either, or is gone
+                Err(_) => {} // it is out of space too, or unreachable
             }
         }
         Err(NotReceived::NoRoom.into())
@@ -152,7 +154,7 @@ impl Cluster {
         name(&taken.get_ref().name)
     }
 
-    /// Takes an upload for which another node has no room.
+    /// Stores an upload forwarded by a node that is out of disk space.
     pub(super) async fn take_from(
         &self,
         node: NodeId,
@@ -160,7 +162,7 @@ impl Cluster {
     ) -> Result<FileHash, Status> {
         let TakeRequest { upload, size } = request;
         if !self.files().has_room(*size) {
-            return Err(Status::resource_exhausted("no room on the disk"));
+            return Err(Status::resource_exhausted("not enough disk space"));
         }
         let pieces = self.read_file_at(node, name(upload)?, 0, *size, STANDSTILL);
         let taken = self.take_file_here(*size, pieces.await?).await;

@@ -14,16 +14,16 @@ use crate::base::clock::{self, Timestamp};
 use crate::raft::NodeId;
 use crate::telemetry::health::{Check, Finding, Severity, expires_soon};
 
-/// A disk with less free space than this percentage is low,
+/// A disk is low on space when less than this percentage is free.
 const DISK_LOW_PERCENT: u64 = 10;
-/// and it is about to stop its node with less than this percentage and this many bytes.
+/// A disk is critically full when its free space is below both this percentage and this many bytes.
 const DISK_CRITICAL: (u64, u64) = (1, 1 << 30);
 
 /// A finding and the node that it is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     pub finding: Finding,
-    /// The id and the name; `None` if it is about the cluster.
+    /// The node's id and name; `None` for a cluster-wide problem.
     pub node: Option<(NodeId, String)>,
 }
 
@@ -35,7 +35,7 @@ impl Problem {
         }
     }
 
-    /// The message, after the name of its node.
+    /// The message, prefixed with the node's name.
     pub fn text(&self) -> String {
         match &self.node {
             Some((_, name)) => format!("{name}: {}", self.finding.message),
@@ -49,14 +49,14 @@ impl Problem {
 pub struct Verdict {
     /// The most severe first.
     pub problems: Vec<Problem>,
-    /// How many members there are, and how many of them answer.
+    /// The number of members, and how many of them are reachable.
     members: usize,
     reachable: usize,
     /// How many more voters can fail without losing the quorum.
     tolerated_failures: usize,
 }
 
-/// What the checks of quorum, members, lag and checksums need to know of a member.
+/// A member's input to the quorum, membership, lag and divergence checks.
 #[derive(Clone, Debug)]
 pub struct MemberView {
     pub name: String,
@@ -64,12 +64,12 @@ pub struct MemberView {
     pub reachable: bool,
     /// How many log entries it has not applied yet.
     pub lag: u64,
-    /// Of its whole state, if that was requested.
+    /// The checksum of its whole state, if one was requested.
     pub checksum: Option<Vec<u8>>,
 }
 
 impl Verdict {
-    /// Runs all checks. `has_quorum` is false if the node that was asked knows that it has none.
+    /// Runs all checks. `has_quorum` is false if the queried node knows that it has none.
     pub fn of(overview: &Overview, has_quorum: bool, now: Timestamp) -> Self {
         let members = &overview.members;
         let names = overview.names();
@@ -212,7 +212,7 @@ fn view((member, name): (&MemberStatus, &String)) -> MemberView {
     }
 }
 
-/// What a node reports itself, and what follows from the figures in its status.
+/// The findings that a node reports itself, plus those derived from its status.
 fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Finding> {
     let drained = report.draining.then(|| {
         let message = "drained; restart it or run `hearth cluster undrain`";
@@ -220,7 +220,7 @@ fn node_findings(report: &NodeReport, now: Timestamp) -> impl Iterator<Item = Fi
     });
     let failing = report.workers.iter().filter_map(move |worker| {
         let (name, error) = (&worker.name, worker.persistent_error(now)?);
-        // A check of its own may have reported the same error.
+        // A dedicated health check may have reported the same error.
         if report
             .findings
             .iter()
@@ -280,7 +280,7 @@ fn certificate_of_older_release(report: &NodeReport, now: Timestamp) -> Option<F
 /// The host, the address and the id of a node.
 pub type NodeLocation<'n> = (Option<&'n str>, Option<&'n str>, u64);
 
-/// Names nodes for people: by their hosts, with the port where several run on one machine.
+/// Display names for nodes: the host name, with the port if several nodes share a host.
 pub fn names(nodes: &[NodeLocation]) -> Vec<String> {
     let name = |&(host, address, id): &NodeLocation| {
         let port = address.and_then(|address| address.rsplit(':').next());

@@ -1,4 +1,4 @@
-//! The connection to other nodes.
+//! The `[cluster]` section: membership, addresses and failure detection.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -23,19 +23,20 @@ pub struct Cluster {
     pub seeds: Vec<String>,
     /// How many seeds must be running before the cluster is created: more than half of them.
     pub bootstrap_expect: usize,
-    /// A file with the cluster secret. The variable `HEARTH_CLUSTER_SECRET` has precedence.
+    /// A file with the cluster secret. The environment variable `HEARTH_CLUSTER_SECRET` takes
+    /// precedence.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub secret_file: Option<PathBuf>,
-    /// After so many milliseconds without a heartbeat a node is declared down, and its sessions
-    /// end.
+    /// Milliseconds without a heartbeat after which a node is declared down and its sessions end.
     pub down_after_ms: u64,
-    /// After so many milliseconds without a majority a node stops serving. It must be less than
-    /// `down_after_ms`, so that no node is declared down while it serves.
+    /// Milliseconds without a quorum after which a node stops serving. It must be less than
+    /// `down_after_ms`, so that no node is declared down while it still serves.
     pub fence_after_ms: u64,
-    /// How many milliseconds the senior must be healthy before it becomes the leader.
+    /// How many milliseconds the senior member must be healthy before leadership is transferred to
+    /// it.
     pub transfer_after_ms: u64,
-    /// After so many seconds without a heartbeat a node is removed from the cluster, if three
-    /// voters remain and a majority of them stores every uploaded file. 0: never.
+    /// Seconds without a heartbeat after which a node is removed from the cluster, provided that
+    /// three voters remain and a majority of them stores every uploaded file. 0: never.
     pub remove_after_s: u64,
     /// The newest storage format that this node may write. 0: the newest that it knows. Set the
     /// older one if you may have to downgrade.

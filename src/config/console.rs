@@ -1,4 +1,4 @@
-//! The console for administrators.
+//! The admin console.
 
 use std::net::SocketAddr;
 
@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Console {
-    /// Serve it.
+    /// Whether to serve the console.
     pub enabled: bool,
-    /// Names by which browsers reach this node, besides those that it knows.
+    /// Additional host names under which browsers reach this node.
     pub hosts: Vec<String>,
-    /// Address and port of a listener of its own. Absent: it is on the port of the REST API.
+    /// Address and port of a separate listener. Absent: the console shares the REST API's port.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
 }

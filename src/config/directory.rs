@@ -1,4 +1,4 @@
-//! The company's directory (LDAP). What all nodes share of it are system properties.
+//! Per-node LDAP directory settings. Cluster-wide ones are system properties.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Directory {
-    /// Certificates (PEM) to trust instead of those of the system.
+    /// CA certificates (PEM) to trust instead of the system's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
 }

@@ -1,7 +1,6 @@
-//! The listener for files that clients send to each other.
+//! The listener for HTTP File Upload (XEP-0363).
 //!
-//! How large they may be and how long they stay is the same on all nodes, so these are system
-//! properties: `xmpp.upload.…`.
+//! Size limits and retention are cluster-wide, so they are system properties: `xmpp.upload.…`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -11,8 +10,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Files {
-    /// Address and port of the listener, for HTTPS with the certificate of XMPP. Port 0 takes a free
-    /// one. Absent: 127.0.0.1:5443, unless another program uses it.
+    /// Address and port of the HTTPS listener, which uses the XMPP certificate. Port 0 picks a free
+    /// port. Absent: 127.0.0.1:5443, unless another program uses it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
     /// The pause between two passes of the scrub that verifies all stored files, in seconds.
@@ -29,10 +28,10 @@ impl Default for Files {
 }
 
 impl Files {
-    /// The port if none is configured.
+    /// The address if none is configured.
     pub const LISTEN: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 5443);
 
-    /// The address that is asked for, or else the default.
+    /// The configured address, or else the default.
     pub fn address(&self) -> SocketAddr {
         self.listen.unwrap_or(Self::LISTEN)
     }

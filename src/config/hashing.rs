@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Hashing {
-    /// Threads that hash passwords. 0: one for each processor.
+    /// Threads that hash passwords. 0: one for each CPU.
     pub threads: usize,
-    /// How many passwords may wait. More requests get a 503.
+    /// How many passwords may be queued. Further requests get a 503.
     pub queue: usize,
     /// How many successful logins are cached, as keyed digests in memory. 0: every request hashes.
     pub remembered: usize,
@@ -30,7 +30,7 @@ impl Default for Hashing {
 }
 
 impl Hashing {
-    /// The number of threads, with 0 replaced.
+    /// The number of threads, with 0 resolved to the CPU count.
     pub fn pool_threads(&self) -> usize {
         if self.threads == 0 {
             super::processors()

@@ -13,15 +13,15 @@ pub struct Limits {
     pub bulk_body_bytes: usize,
     /// How deep XML elements and JSON values may be nested.
     pub depth: usize,
-    /// The most JSON values or XML elements in the body of a request.
+    /// The maximum number of JSON values or XML elements in a request body.
     pub body_values: usize,
-    /// The most entries of the audit log in one answer, whatever `limit` says.
+    /// The maximum number of audit log entries in one response, regardless of `limit`.
     pub audit_entries: usize,
-    /// The time from the first byte of a request to the head of its answer, in seconds.
+    /// The time allowed from the first byte of a request to the response headers, in seconds.
     pub request_timeout_s: u64,
     /// How long a connection may be idle, in seconds.
     pub idle_s: u64,
-    /// The most open connections. More wait in the queue of the operating system.
+    /// The maximum number of open connections. Further ones wait in the listen backlog.
     pub connections: usize,
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::Config;
 
-/// Why there is no configuration. The message has one line.
+/// Why the configuration could not be loaded. The message is a single line.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     #[error("{}: {source}", file.display())]
@@ -13,7 +13,7 @@ pub enum ConfigError {
         file: PathBuf,
         source: std::io::Error,
     },
-    /// The file is no TOML, a key is unknown, or a value has the wrong type.
+    /// The file is not valid TOML, a key is unknown, or a value has the wrong type.
     #[error("{}:{line}: {key}{why}", file.display())]
     Malformed {
         file: PathBuf,
@@ -40,7 +40,7 @@ impl Config {
     /// Reads and checks a file.
     ///
     /// # Errors
-    /// The file cannot be read or is no TOML, or it has an unknown key or an invalid value.
+    /// The file cannot be read or is not valid TOML, or it has an unknown key or an invalid value.
     pub fn load(file: &Path) -> Result<Self, ConfigError> {
         let text = std::fs::read_to_string(file).map_err(|source| ConfigError::Unreadable {
             file: file.to_owned(),
@@ -49,7 +49,7 @@ impl Config {
         Self::read(&text, file)
     }
 
-    /// The same for a text that was read from `file`.
+    /// Like [`Self::load`], for text that was read from `file`.
     pub(super) fn read(text: &str, file: &Path) -> Result<Self, ConfigError> {
         let config: Self = toml::from_str(text).map_err(|error| malformed(&error, text, file))?;
         config.check().map_err(|(key, why)| ConfigError::Unusable {
@@ -100,8 +100,8 @@ fn malformed(error: &toml::de::Error, text: &str, file: &Path) -> ConfigError {
     }
 }
 
-/// The value of this line, if it is a text without quotes. TOML takes that for a misspelt `true`, a
-/// date or nothing at all.
+/// The value on this line, if it is an unquoted string. TOML's own error would describe it as a
+/// misspelt `true`, a date or a missing value.
 fn bare_text(text: &str, line: usize) -> Option<&str> {
     let (_, value) = text.lines().nth(line)?.split_once('=')?;
     let value = value.split('#').next()?.trim();

@@ -1,4 +1,4 @@
-//! The log of the process, on standard error.
+//! Logging to standard error.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ pub enum LogFormat {
     /// `human` on a terminal, JSON elsewhere.
     #[default]
     Auto,
-    /// Lines for people.
+    /// Human-readable lines.
     Human,
     /// One JSON object per line.
     Json,
@@ -17,8 +17,8 @@ pub enum LogFormat {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Log {
-    /// A level, or a list such as `info,hearth::raft=debug`. The variable `HEARTH_LOG` has
-    /// precedence.
+    /// A level, or a list such as `info,hearth::raft=debug`. The environment variable `HEARTH_LOG`
+    /// takes precedence.
     pub filter: String,
     pub format: LogFormat,
 }

@@ -46,7 +46,7 @@ pub use xmpp::Xmpp;
 
 use crate::base::jid::Domain;
 
-/// The example with comments: every key with its default.
+/// The annotated example file: every key with its default.
 pub const EXAMPLE: &str = include_str!("hearth.example.toml");
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -108,7 +108,7 @@ fn prepared_domain<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Domain>,
         .map_err(serde::de::Error::custom)
 }
 
-/// How many processors this process may use; at least 1.
+/// How many CPUs this process may use; at least 1.
 pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }

@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Rest {
-    /// Address and port of the listener. Port 0 takes a free one.
+    /// Address and port of the listener. Port 0 picks a free port.
     pub listen: SocketAddr,
-    /// Threads that serve requests. 0: one for each processor.
+    /// Threads that serve requests. 0: one for each CPU.
     pub workers: usize,
     /// Serve `openapi.yaml` without authentication, as Openfire does.
     pub openapi_public: bool,
@@ -37,7 +37,7 @@ impl Default for Rest {
 }
 
 impl Rest {
-    /// The number of threads, with 0 replaced.
+    /// The number of threads, with 0 resolved to the CPU count.
     pub fn worker_threads(&self) -> usize {
         if self.workers == 0 {
             super::processors()

@@ -1,4 +1,4 @@
-//! The log on disk and its snapshots.
+//! The Raft log on disk and its snapshots.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,12 +8,13 @@ use serde::{Deserialize, Serialize};
 pub struct Store {
     /// The memory for the page cache of the log engine, in bytes.
     pub cache_bytes: u64,
-    /// A snapshot is taken after so many bytes of log, but at most every three minutes. After a
-    /// large snapshot half of its size counts instead.
+    /// A snapshot is taken after this many bytes of log, but at most every three minutes. After a
+    /// large snapshot, the threshold is half of its size instead.
     pub snapshot_log_bytes: u64,
-    /// A snapshot is taken after so many entries at the latest.
+    /// A snapshot is taken after this many entries at the latest.
     pub snapshot_log_entries: u64,
-    /// The log of the last ten minutes is kept for nodes that were away, up to so many bytes.
+    /// The last ten minutes of log are kept so that lagging nodes can catch up, up to this many
+    /// bytes.
     pub kept_log_bytes: u64,
 }
 

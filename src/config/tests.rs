@@ -135,7 +135,7 @@ fn errors_name_file_line_and_key_on_one_line() {
         let said = read(text).unwrap_err();
         assert!(
             said.starts_with(message) && !said.contains('\n'),
-            "{text:?} said {said:?}"
+            "{text:?} gave {said:?}"
         );
         assert!(
             said.len() > message.len() || !message.ends_with(": "),

@@ -4,18 +4,18 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Failed logins are counted for a time. After too many, further attempts get a 429 without a check
-/// of the password. Successful logins are never counted.
+/// Failed logins are counted within a time window. Beyond the limit, further attempts get a 429
+/// without a password check. Successful logins are never counted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Throttle {
     /// How long failures are counted, in seconds.
     pub window_s: u64,
-    /// The most failures from one address in that time. 0: no limit.
+    /// The maximum failures from one address per window. 0: no limit.
     pub per_address: u32,
-    /// The most failures for one name in that time. 0: no limit.
+    /// The maximum failures for one name per window. 0: no limit.
     pub per_name: u32,
-    /// The most addresses and names that are counted. The oldest are dropped first.
+    /// The maximum number of addresses and names that are tracked. The oldest are evicted first.
     pub remembered: usize,
 }
 

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct UserService {
-    /// Serve it. The system property `plugin.userservice.enabled` can disable it, too. Its secret
-    /// is in the URL, so logs of proxies may contain it.
+    /// Whether to serve it. The system property `plugin.userservice.enabled` can also disable it.
+    /// Its secret is in the URL, so it may appear in proxy logs.
     pub enabled: bool,
 }
 

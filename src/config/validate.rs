@@ -1,4 +1,4 @@
-//! Checks the ranges of values. They exclude what cannot work, not what is unwise.
+//! Validates configuration values. The ranges exclude what cannot work, not what is unwise.
 
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
@@ -26,7 +26,7 @@ impl Config {
         self.check_rest()
     }
 
-    /// Every number with its key.
+    /// Every numeric setting with its key and valid range.
     #[rustfmt::skip]
     fn ranges(&self) -> Vec<(&'static str, u64, RangeInclusive<u64>)> {
         let (limits, throttle, store, hashing, cluster) = (&self.limits, &self.throttle, &self.store, &self.hashing, &self.cluster);
@@ -89,7 +89,7 @@ impl Config {
         if cluster.advertise.is_none() && listen.ip().is_unspecified() {
             return Err((
                 "cluster.advertise",
-                format!("is needed: others cannot reach {listen}"),
+                format!("is required: other nodes cannot reach {listen}"),
             ));
         }
         let seeds = cluster.sorted_seeds().len();
@@ -102,8 +102,8 @@ impl Config {
         Ok(())
     }
 
-    /// Checks what the command line may still have to complete, such as the address of a cluster
-    /// member.
+    /// Checks that can run only after command-line options are applied, such as whether a cluster
+    /// member has a listen address.
     pub(super) fn check_whole(&self) -> Result<(), Fault> {
         let cluster = &self.cluster;
         let is_meant = cluster.advertise.is_some()
@@ -124,7 +124,7 @@ impl Config {
             return Err(("data_dir", "must not be empty".to_owned()));
         }
         if self.xmpp.cert.is_some() != self.xmpp.key.is_some() {
-            return Err(("xmpp.cert", "and xmpp.key go together".to_owned()));
+            return Err(("xmpp.cert", "must be set together with xmpp.key".to_owned()));
         }
         if self.limits.bulk_body_bytes < self.limits.body_bytes {
             return Err((

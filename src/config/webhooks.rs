@@ -1,4 +1,4 @@
-//! Where webhooks may lead.
+//! Which destinations webhooks may reach.
 
 use std::path::PathBuf;
 
@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::addresses::AddressList;
 
-/// Without any of this, webhooks reach public addresses alone.
+/// By default, webhooks may reach only public addresses.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Webhooks {
-    /// Other addresses and ranges that they may reach, such as `10.0.0.0/8`.
+    /// Additional addresses and ranges that they may reach, such as `10.0.0.0/8`.
     pub allow: Vec<String>,
-    /// A file with the certificates to trust, in PEM. Absent: those of the system.
+    /// A file with the CA certificates to trust, in PEM. Absent: the system's.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
 }

@@ -5,18 +5,17 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-/// Where clients connect, and how many may.
+/// Listen addresses and limits for XMPP clients.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Xmpp {
     /// Serve XMPP clients.
     pub enabled: bool,
-    /// Address and port for clients that start without TLS and must switch to it (STARTTLS). Port 0
-    /// takes a free one. Absent: 127.0.0.1:5222, unless another program uses it.
+    /// Address and port for STARTTLS, which is mandatory. Port 0 picks a free port. Absent:
+    /// 127.0.0.1:5222, unless another program uses it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listen: Option<SocketAddr>,
-    /// Address and port for clients that start with TLS. Absent: 127.0.0.1:5223, unless another
-    /// program uses it.
+    /// Address and port for direct TLS. Absent: 127.0.0.1:5223, unless another program uses it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tls_listen: Option<SocketAddr>,
     /// The certificate with its chain, in PEM. It is read again when the file changes. Absent: a
@@ -26,25 +25,26 @@ pub struct Xmpp {
     /// The file with the key of that certificate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<PathBuf>,
-    /// The most open connections.
+    /// The maximum number of open connections.
     pub connections: usize,
-    /// The most connections that have not logged in.
+    /// The maximum number of unauthenticated connections.
     pub logins: usize,
-    /// The most of those from one address.
+    /// The maximum number of unauthenticated connections from one address.
     pub logins_per_address: usize,
-    /// The most sessions of one user.
+    /// The maximum number of sessions per user.
     pub sessions_per_user: usize,
-    /// For how many days messages are kept in the archive. 0: for ever. The leader's value counts.
+    /// How many days messages are kept in the archive (MAM). 0: for ever. The leader's value
+    /// applies.
     pub archive_days: u32,
-    /// How many messages the archive keeps; the oldest go first. 0: no limit. The leader's value
-    /// counts.
+    /// How many messages the archive keeps; the oldest are deleted first. 0: no limit. The leader's
+    /// value applies.
     pub archive_messages: u64,
-    /// How many stanzas a client may send in a second. The server reads more slowly from a faster
-    /// one. 0: no limit.
+    /// How many stanzas a client may send per second. The server throttles reads from a faster
+    /// client. 0: no limit.
     pub stanzas_per_s: u64,
-    /// The same in bytes.
+    /// How many bytes a client may send per second. 0: no limit.
     pub bytes_per_s: u64,
-    /// Threads that serve clients. 0: one for every two processors.
+    /// Threads that serve clients. 0: one for every two CPUs.
     pub workers: usize,
 }
 
@@ -76,7 +76,7 @@ impl Xmpp {
     pub const TLS_LISTEN: SocketAddr =
         SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 5223);
 
-    /// The number of threads, with 0 replaced.
+    /// The number of threads, with 0 resolved from the CPU count.
     pub fn worker_threads(&self) -> usize {
         if self.workers == 0 {
             super::processors().div_ceil(2)

@@ -1,4 +1,4 @@
-//! What runs here, in which version, and how it is set up.
+//! The About page: version and node configuration.
 
 use maud::html;
 
@@ -22,10 +22,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
             div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
             div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
         }
-        @if call.may_open("announce") { p { a.button href="announce" { "Announce something to everybody" } } }
+        @if call.may_open("announce") { p { a.button href="announce" { "Send an announcement" } } }
         @if call.may_read(Area::Cluster) {
             h2 { "Configuration of this node" }
-            p { "It has no secrets, so it can go into a report of a problem." }
+            p { "It contains no secrets, so you can include it in a bug report." }
             pre { (setup) }
         }
     };

@@ -1,4 +1,4 @@
-//! A message to everybody who is connected.
+//! The page for broadcasting a message to all connected clients.
 
 use maud::html;
 
@@ -11,12 +11,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let people = count(call.state.sessions.len(), "client", "clients");
     let main = html! {
         h1 { "Announce" }
-        p { "The message goes to all " (call.value("people", people)) " that are connected now. Nobody else gets it later." }
+        p { "The message goes to all " (call.value("people", people)) " that are connected now. It is not stored for offline users." }
         form.form method="post" action="announce" {
             (call.hidden("send"))
             label for="text" { "Message" }
             textarea id="text" name="text" rows="4" required autofocus { (call.filled("text", "")) }
-            (call.button("main", "Go on…"))
+            (call.button("main", "Continue…"))
         }
     };
     Ok(Shown::new("Announce", main))
@@ -32,7 +32,7 @@ pub async fn act(call: &Call) -> Result<Done> {
         call.service().broadcast(&call.caller(), text).await?;
         return Ok(Done::said(
             "announce",
-            format!("The message went to {people}."),
+            format!("The message was sent to {people}."),
         ));
     }
     let what = format!("Send to {people}");

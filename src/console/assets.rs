@@ -1,4 +1,5 @@
-//! The style, the script and the icon. Their names have a hash, so browsers may keep them for good.
+//! The stylesheet, script and icon. Their names contain a content hash, so they can be cached
+//! forever.
 
 use std::sync::LazyLock;
 

@@ -1,4 +1,4 @@
-//! The audit log: who did what, from where, and what it changed.
+//! The audit log page, and the history tab of users, rooms, groups and settings.
 
 use actix_web::http::StatusCode;
 use maud::{Markup, html};
@@ -12,9 +12,9 @@ use super::pages::{Done, Shown};
 use super::request::Call;
 use super::words::{number, time};
 
-/// How many entries a page has.
+/// Entries per page.
 const ENTRIES: usize = 50;
-/// How many entries the history of one thing has.
+/// Entries in the history of a single object.
 const HISTORY: usize = 20;
 
 pub async fn show(call: &Call) -> Result<Shown> {
@@ -39,14 +39,14 @@ pub async fn show(call: &Call) -> Result<Shown> {
         h1 { "Audit log " small { (call.value("last", format!("{} entries", number(count)))) } }
         div.tools {
             form action="audit" role="search" {
-                input type="text" name="by" value=(call.query.get("by")) aria-label="Who" placeholder="Who" autocomplete="off" autocapitalize="none";
-                input type="text" name="about" value=(call.query.get("about")) aria-label="To what" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
+                input type="text" name="by" value=(call.query.get("by")) aria-label="Actor" placeholder="Actor" autocomplete="off" autocapitalize="none";
+                input type="text" name="about" value=(call.query.get("about")) aria-label="Target" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
                 button { "Find" }
             }
             @if is_first { button type="button" id="news" hidden data-spare="0" {} }
-            span.end { (call.act("audit", "verify", &[], "Check that nobody has changed it")) }
+            span.end { (call.act("audit", "verify", &[], "Verify integrity")) }
         }
-        @if entries.is_empty() { p.empty { "Nothing fits among the entries that were searched." } } @else { (table(call, &entries)) }
+        @if entries.is_empty() { p.empty { "No matches among the entries searched." } } @else { (table(call, &entries)) }
         nav.more aria-label="More" {
             @if !is_first { a href=(link("audit", &kept)) { "Newest" } }
             @if end > call.state.audit.first() { a href=(link("audit", &[kept.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
@@ -55,11 +55,11 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(Shown::new("Audit log", main))
 }
 
-/// Entries with all that is known of them.
+/// Renders entries with all their details.
 fn table(call: &Call, entries: &[Entry]) -> Markup {
     html! {
         div.scroll { table {
-            thead { tr { th { "Time" } th { "Who" } th { "What" } th.less { "Where" } th.n.less { "Entry" } } }
+            thead { tr { th { "Time" } th { "Actor" } th { "Action" } th.less { "Origin" } th.n.less { "Entry" } } }
             tbody { @for entry in entries {
                 tr id=(call.row(format!("e{}", entry.id))) {
                     td.time { (time(entry.at)) }
@@ -73,7 +73,7 @@ fn table(call: &Call, entries: &[Entry]) -> Markup {
     }
 }
 
-/// From what to what, or else the details.
+/// The entry's old and new values, or its details if it has none.
 fn changes(entry: &Entry) -> Markup {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let text = entry.text.changes.as_deref().unwrap_or(details);
@@ -83,7 +83,7 @@ fn changes(entry: &Entry) -> Markup {
     html! { @for line in lines { br; span.quiet { (line) } } }
 }
 
-/// What was done to a user, room, group or setting of late.
+/// The recent audit entries about a user, room, group or setting.
 pub async fn about(call: &Call, name: &str) -> Result<Markup> {
     let wanted = Search {
         about: name.to_owned(),
@@ -95,15 +95,15 @@ pub async fn about(call: &Call, name: &str) -> Result<Markup> {
         .await?;
     Ok(html! {
         @if entries.is_empty() {
-            p.empty { "No administrator has changed anything here of late." }
+            p.empty { "No recent changes by administrators." }
         } @else {
             (table(call, &entries))
-            p.more { a href=(link("audit", &[("about", name)])) { "All in the audit log" } }
+            p.more { a href=(link("audit", &[("about", name)])) { "Show all in the audit log" } }
         }
     })
 }
 
-/// From which address, if the entry says so: `, from 10.0.3.17`.
+/// The client address, if the entry records one: `, from 10.0.3.17`.
 pub fn origin(entry: &Entry) -> String {
     let details = entry.text.details.as_deref().unwrap_or_default();
     let last = details.lines().last().unwrap_or_default();
@@ -120,7 +120,7 @@ pub async fn act(call: &Call) -> Result<Done> {
     let checked = call.service().verify_audit().await?;
     let count = checked.map_err(|error| Fault::new(StatusCode::CONFLICT, format!("{error}.")))?;
     let text = format!(
-        "Nobody has changed the log: its {} entries follow from each other.",
+        "The audit log is intact: the hash chain of its {} entries is valid.",
         number(count)
     );
     Ok(Done::said("audit", text))

@@ -1,7 +1,7 @@
-//! The avatars of users and rooms, as pictures that a browser can show.
+//! Serves the avatars of users and rooms as images.
 //!
-//! People choose every byte of them, and also what type they claim. So only the first bytes say what a
-//! picture is, and what is none of the known kinds is not sent.
+//! Users control both the bytes and the declared media type. The type is therefore detected from
+//! the magic bytes, and unrecognized formats are not served.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ use super::headers;
 use super::permission::read;
 use super::request::Call;
 
-/// The largest one that is shown, in bytes of Base64.
+/// The largest avatar that is served, in bytes of Base64.
 const SHOWN_MAX: u32 = 1024 * 1024;
-/// A browser that opens the picture by itself runs and loads nothing.
+/// Keeps a browser that opens the image directly from running or loading anything.
 const POLICY: &str = "default-src 'none'; sandbox";
 
 /// Sends the avatar of the user or the room that the query names.
@@ -36,7 +36,7 @@ pub async fn response(call: &Call) -> HttpResponse {
     }
 }
 
-/// The type and the bytes.
+/// The media type and the bytes.
 async fn picture(call: &Call) -> Result<Option<(&'static str, Vec<u8>)>> {
     let photo = match call.query.get("room") {
         "" => of_user(call).await?,
@@ -75,7 +75,7 @@ fn is_shown(item: Option<&Arc<Item>>) -> bool {
     item.is_some_and(|item| item.size <= SHOWN_MAX)
 }
 
-/// The type of a picture by its first bytes.
+/// Detects an image's media type from its magic bytes.
 fn kind(picture: &[u8]) -> Option<&'static str> {
     match picture {
         [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', ..] => Some("image/png"),

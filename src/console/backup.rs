@@ -1,4 +1,4 @@
-//! Downloads of the browser: a backup, and all that is stored about a person.
+//! Browser downloads: a backup, a full export, and one user's data.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
@@ -13,27 +13,27 @@ use crate::actions::ServiceError;
 use crate::actions::backup::Download;
 use crate::base::jid::Localpart;
 
-/// The part of the cluster's page about backups.
+/// The backup section of the cluster page.
 pub fn section(call: &Call) -> Markup {
     let last = html! {
         @match call.state.nodes.backed_up() {
-            Some(at) => p { "The last one that " code { "hearth backup" } " has made is of " (time(at)) " UTC." },
-            None => p { "The command " code { "hearth backup" } " has not made any yet. It can make one each night." },
+            Some(at) => p { "The last backup made by " code { "hearth backup" } " is from " (time(at)) " UTC." },
+            None => p { "No backup has been made with " code { "hearth backup" } " yet. Schedule it to run nightly." },
         }
     };
     html! {
         h2 { "Backup" }
         (call.block("backup", last))
         @if call.may_send("backup", "backup") {
-            p { "A backup has everything, also passwords as hashes, the API secret and all messages. Keep it as safe as this server." }
+            p { "A backup contains everything, including password hashes, the API secret and all messages. Protect it like the server itself." }
             (call.act("backup", "backup", &[], "Download a backup"))
-            p { "Another server can read an export: accounts with the hashes of their passwords, contacts and messages. Groups, rooms and settings are in it for Hearth." }
+            p { "An export can be imported by other XMPP servers: accounts with password hashes, rosters and messages. It also contains groups, rooms and settings, for Hearth." }
             (call.act("backup", "backup", &[("what", "export")], "Download an export"))
         }
     }
 }
 
-/// Sends the backup that a form asks for.
+/// Streams the backup or export that the form requests.
 pub async fn download(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("backup", "backup") {
         return problem(fault.status, &fault.text);
@@ -44,7 +44,7 @@ pub async fn download(call: &Call) -> HttpResponse {
     })
 }
 
-/// Sends all that is stored about the person whom a form names.
+/// Streams all stored data of the user that the form names.
 pub async fn person(call: &Call) -> HttpResponse {
     if let Err(fault) = call.check_form("export", "export") {
         return problem(fault.status, &fault.text);

@@ -1,7 +1,7 @@
-//! Keeps a form from undoing what somebody else has changed since it was filled.
+//! Optimistic concurrency for forms, which prevents lost updates.
 //!
-//! The form has the entity tag of the item, and the log compares it, as it does for `If-Match` of
-//! the API.
+//! A form carries the item's entity tag, which is compared when the command is applied, as for
+//! `If-Match` in the API.
 
 use std::sync::Arc;
 
@@ -13,21 +13,22 @@ use crate::state::{Item, Precondition, Tag, Tags};
 
 use super::request::Call;
 
-/// The field with the version.
+/// The form field that holds the entity tag.
 const VERSION: &str = "version";
 
-/// Names the version that the form shows. `now` is the stored one, for people to read.
+/// The hidden version field. After a conflict it also shows `now`, the stored value in readable
+/// form.
 pub fn mark(call: &Call, item: &Item, now: &str) -> Markup {
     let tag = call.state.tag(&call.service().tag_key(), item);
     let version = tag.map_or_else(String::new, |Tag(tag)| HEXLOWER.encode(&tag));
     let sent = call.form.find(VERSION);
     html! {
         input type="hidden" name=(VERSION) value=(version);
-        @if sent.is_some_and(|sent| sent != version) { p.hint { "It is now: " (now.replace('\n', "; ")) } }
+        @if sent.is_some_and(|sent| sent != version) { p.hint { "Current value: " (now.replace('\n', "; ")) } }
     }
 }
 
-/// Who acts, if the item has still the version of the form.
+/// The caller, with the precondition that the item still has the form's version.
 pub fn unless_changed(call: &Call, item: Item) -> Caller {
     let mut caller = call.caller();
     let Some(version) = call.form.find(VERSION) else {
@@ -35,7 +36,7 @@ pub fn unless_changed(call: &Call, item: Item) -> Caller {
     };
     let tag = HEXLOWER.decode(version.as_bytes()).ok();
     let tag = tag.and_then(|tag| tag.try_into().ok()).map(Tag);
-    // A form without a tag is for something new.
+    // A form without a tag creates a new item.
     let is_new = version.is_empty();
     caller.condition = Some(Arc::new(Condition::new(Precondition {
         item: Some(item),

@@ -1,4 +1,4 @@
-//! A small chart of one line, with a sentence for those who do not see it.
+//! An SVG sparkline with a text alternative for screen readers.
 
 use std::cmp::Ordering;
 use std::fmt::Write;
@@ -8,7 +8,7 @@ use maud::{Markup, html};
 const WIDTH: u64 = 120;
 const HEIGHT: u64 = 24;
 
-/// The values, oldest first.
+/// Renders `values`, which are ordered oldest first.
 pub fn chart(values: &[u64]) -> Markup {
     let (least, most) = (values.iter().min(), values.iter().max());
     let (Some(least), Some(most)) = (least, most) else {
@@ -21,11 +21,11 @@ pub fn chart(values: &[u64]) -> Markup {
             true => HEIGHT / 2,
             false => (value - least) * HEIGHT / range,
         };
-        let _ = write!(points, "{},{} ", at * WIDTH / steps, HEIGHT + 2 - height); // a text takes everything
+        let _ = write!(points, "{},{} ", at * WIDTH / steps, HEIGHT + 2 - height); // writing to a String cannot fail
     }
     let said = match values.last().cmp(&values.first()) {
         Ordering::Less => "Lower than 15 minutes ago",
-        Ordering::Equal => "As high as 15 minutes ago",
+        Ordering::Equal => "The same as 15 minutes ago",
         Ordering::Greater => "Higher than 15 minutes ago",
     };
     html! {

@@ -1,4 +1,4 @@
-//! The nodes of the cluster, and what operators do with them.
+//! The cluster page: node status, leadership transfer and the consistency check.
 
 use maud::{Markup, html};
 
@@ -23,10 +23,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
         (health(call, &overview))
         (table(call, &overview))
         (call.block("facts", facts(&overview)))
-        h2 id="next" { "Which node may I restart next?" }
+        h2 id="next" { "Next node to restart" }
         (call.block("restart", next(&overview)))
-        h2 { "Is the data equal everywhere?" }
-        p { "Each node adds up its whole state at the same log entry. With many accounts this takes some seconds." }
+        h2 { "Consistency check" }
+        p { "Each node computes a checksum of its state at the same log entry. With many accounts this takes a few seconds." }
         (call.act("cluster", "compare", &[], "Compare now"))
         @if call.may_read(Area::Backup) { (backup::section(call)) }
         (jobs::section())
@@ -42,7 +42,7 @@ fn facts(overview: &Overview) -> Markup {
         .find(|member| Some(member.id) == overview.leader);
     html! {
         dl.facts {
-            div { dt { "Leader" } dd { (leader.map_or_else(|| "none is known".into(), name)) } }
+            div { dt { "Leader" } dd { (leader.map_or_else(|| "unknown".into(), name)) } }
             div { dt { "Term" } dd { (number(overview.term)) } }
             div { dt { "Committed" } dd { "entry " (number(overview.committed)) } }
             div { dt { "Storage format" } dd { (overview.format) (next_format(overview)) } }
@@ -51,14 +51,14 @@ fn facts(overview: &Overview) -> Markup {
     }
 }
 
-/// What keeps the cluster from a newer storage format.
+/// What blocks the upgrade to a newer storage format.
 fn next_format(overview: &Overview) -> Markup {
     let Some(Upgrade { format, waits_for }) = overview.next_format() else {
         return html! {};
     };
     let named = |id: NodeId| overview.members.iter().find(|member| member.id == id);
     html! {
-        @if waits_for.is_empty() { "; " (format) " follows in a moment" }
+        @if waits_for.is_empty() { "; " (format) " will be enabled shortly" }
         @for (id, why) in waits_for {
             br; (format) " waits for " @if let Some(member) = named(id) { (name(member)) } ": " (why)
         }
@@ -101,7 +101,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
             }))
             (call.cell(&id("state"), "", state(overview, member)))
             (call.cell(&id("lag"), "n", report.map_or_else(unknown, |own| match own.lag {
-                0..10 => "0".into(), // these are on their way
+                0..10 => "0".into(), // these entries are in flight
                 lag => count(usize::try_from(lag).unwrap_or(usize::MAX), "entry", "entries"),
             })))
             (call.cell(&id("sessions"), "n", number(call.state.sessions.len_on(member.uuid) as u64)))
@@ -117,7 +117,7 @@ fn row(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     }
 }
 
-/// What a node does now.
+/// A node's current state, such as leader, learner or down.
 pub fn state(overview: &Overview, member: &MemberStatus) -> Markup {
     let is_leader = overview.leader == Some(member.id);
     let (class, sign, text) = match &member.report {
@@ -141,7 +141,7 @@ pub async fn act(call: &Call) -> Result<Done> {
                 .transfer_leadership(&call.caller(), to)
                 .await?;
             call.console.refresh();
-            Ok(Done::said("cluster", format!("Node {leader} leads now.")))
+            Ok(Done::said("cluster", format!("Node {leader} is now the leader.")))
         }
         _ => Err(Fault::unknown_form()),
     }
@@ -166,14 +166,14 @@ async fn compare_all(call: &Call) -> Result<Done> {
         Comparison::Unknown => {
             return Err(Fault::new(
                 actix_web::http::StatusCode::SERVICE_UNAVAILABLE,
-                "No node has answered in time. Try again.",
+                "No node responded in time. Try again.",
             ));
         }
         Comparison::Different(_) => format!(
             "DIFFERENT: the nodes do not have the same data at entry {at}. See the documentation on damaged data."
         ),
         Comparison::Equal(told) if told < sums.len() => format!(
-            "{told} of {all} have the same data at entry {at}. The others have not answered in time."
+            "{told} of {all} have the same data at entry {at}. The others did not respond in time."
         ),
         Comparison::Equal(_) => format!("Equal: all {all} have the same data at entry {at}."),
     };

@@ -1,4 +1,4 @@
-//! The contacts of one account.
+//! The roster tab of a user's page.
 
 use maud::{Markup, html};
 use serde_json::Value;
@@ -14,7 +14,7 @@ use super::listing::{Fields, Listing, Row};
 use super::pages::Done;
 use super::request::Call;
 
-/// Who sees whose presence, in the order of the API's numbers.
+/// Subscription states and their labels, in the order of the API's numeric values.
 const SUBSCRIPTIONS: [(Subscription, &str); 4] = [
     (Subscription::None, "neither sees the other"),
     (Subscription::To, "sees the contact"),
@@ -85,7 +85,7 @@ pub async fn list(call: &Call, name: &Localpart) -> Markup {
         (call.form("tools", "user", "add-contact", html! {
             input type="hidden" name="name" value=(name);
             input type="hidden" name="tab" value="contacts";
-            input type="text" name="jid" value=(call.filled("jid", "")) aria-label="Contact" placeholder="Address of the contact" required maxlength="2047" autocomplete="off" autocapitalize="none";
+            input type="text" name="jid" value=(call.filled("jid", "")) aria-label="Contact" placeholder="Contact JID" required maxlength="2047" autocomplete="off" autocapitalize="none";
             input type="text" name="nickname" value=(call.filled("nickname", "")) aria-label="Nickname" placeholder="Nickname" maxlength="255" autocomplete="off";
             select name="subscription" aria-label="Presence" {
                 @for (number, (subscription, text)) in SUBSCRIPTIONS.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! The cookies of the console: the login, a message for the next page, and the choice of colours.
+//! The console's cookies: login session, flash message and theme.
 
 use std::fmt::Write;
 
@@ -11,13 +11,13 @@ use subtle::ConstantTimeEq;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cookie {
     Login,
-    /// What was done, for the page that is shown next.
+    /// A flash message for the next page.
     Said,
     Theme,
 }
 
 impl Cookie {
-    /// Browsers take the longer name only over TLS, and from this host alone.
+    /// Browsers accept a `__Host-` cookie only over TLS and only from this host.
     fn name(self, is_secure: bool) -> &'static str {
         match (self, is_secure) {
             (Self::Login, true) => "__Host-hearth",
@@ -40,8 +40,8 @@ impl Cookie {
         })
     }
 
-    /// The header that sets it; an empty value removes it. `seconds` is how long it stays, else
-    /// until the browser closes.
+    /// The `Set-Cookie` value; an empty `value` removes the cookie. `seconds` is its lifetime;
+    /// without it, it is a session cookie.
     pub fn set(self, value: &str, is_secure: bool, seconds: Option<u32>) -> String {
         let name = self.name(is_secure);
         let mut cookie = format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict");
@@ -50,13 +50,13 @@ impl Cookie {
         }
         let seconds = if value.is_empty() { Some(0) } else { seconds };
         if let Some(seconds) = seconds {
-            let _ = write!(cookie, "; Max-Age={seconds}"); // a text takes everything
+            let _ = write!(cookie, "; Max-Age={seconds}"); // writing to a String cannot fail
         }
         cookie
     }
 }
 
-/// A text that only who knows the login can have made, such as the token of its forms.
+/// Signs `text` with the login token as the key, for example to make the CSRF token.
 pub fn sign(login: &str, purpose: &str, text: &str) -> String {
     let mut hash = Sha256::new();
     for part in [login, purpose, text] {
@@ -66,7 +66,7 @@ pub fn sign(login: &str, purpose: &str, text: &str) -> String {
     BASE64URL_NOPAD.encode(&hash.finalize())
 }
 
-/// Whether `signature` is that of the text.
+/// Verifies `signature` in constant time.
 pub fn is_signed(login: &str, purpose: &str, text: &str, signature: &str) -> bool {
     let right = sign(login, purpose, text);
     right.as_bytes().ct_eq(signature.as_bytes()).into()

@@ -1,4 +1,4 @@
-//! The devices with which somebody has logged in, as a part of the page of a user.
+//! The devices tab of a user's page: the devices that the user has logged in from.
 
 use maud::{Markup, html};
 use uuid::Uuid;
@@ -13,21 +13,21 @@ use super::pages::Done;
 use super::request::Call;
 use super::words::{day, time};
 
-/// The name of the part.
+/// The name of the tab.
 pub const TAB: &str = "devices";
 
 pub fn of_user(call: &Call, name: &Localpart) -> Markup {
     let devices = call.state.devices.of(name);
     html! {
         @if devices.is_empty() {
-            p.empty { "No client has said on which device " (name) " uses it." }
+            p.empty { "No client of " (name) " has identified its device." }
         } @else {
-            p { "A device that you end loses its session, and needs the password again." }
+            p { "Revoking a device closes its session and makes it log in with the password again." }
             div.scroll { table {
-                thead { tr { th { "Device" } th { "Client" } th.less { "First login" } th { "Last login" } th.less { "Without password until" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "Device" } th { "Client" } th.less { "First login" } th { "Last login" } th.less { "Token valid until" } th { span.unseen { "Actions" } } } }
                 tbody { @for device in devices { (row(call, name, device)) } }
             } }
-            div.tools { (call.act("user", "end-devices", &[("name", name)], "End all devices")) }
+            div.tools { (call.act("user", "end-devices", &[("name", name)], "Revoke all devices")) }
         }
     }
 }
@@ -43,12 +43,12 @@ fn row(call: &Call, name: &Localpart, device: &Device) -> Markup {
             td.less { (time(device.first_login)) }
             (call.cell(&format!("l{id}"), "", time(device.last_login)))
             (call.cell(&format!("u{id}"), "less", until.map_or_else(|| "–".into(), day)))
-            td { (call.act("user", "end-device", &[("name", name), ("device", &id)], "End")) }
+            td { (call.act("user", "end-device", &[("name", name), ("device", &id)], "Revoke")) }
         }
     }
 }
 
-/// Ends the device that the form names, or all.
+/// Revokes the device that the form names, or all of the user's devices.
 pub async fn end(call: &Call, name: &Localpart, all: bool) -> Result<Done> {
     let given = call.form.get("device");
     let device = match all {
@@ -58,8 +58,8 @@ pub async fn end(call: &Call, name: &Localpart, all: bool) -> Result<Done> {
     let (service, caller) = (call.service(), call.caller());
     service.end_devices(&caller, name.clone(), device).await?;
     let text = match all {
-        true => format!("All devices of {name} have ended."),
-        false => "The device has ended.".into(),
+        true => format!("All devices of {name} were revoked."),
+        false => "The device was revoked.".into(),
     };
     let page = link("user", &[("name", name), ("tab", TAB)]);
     Ok(Done::said(page, text))

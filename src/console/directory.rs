@@ -1,4 +1,4 @@
-//! The company's directory: how much comes from it, and whether its settings work.
+//! The LDAP directory page: synced accounts and groups, settings check, and manual sync.
 
 use maud::{Markup, html};
 
@@ -16,33 +16,33 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(page(call, &call.state, Markup::default()))
 }
 
-/// `outcome` is what came of the form before.
+/// `outcome` is the result of the form that was just submitted.
 fn page(call: &Call, state: &State, outcome: Markup) -> Shown {
     let groups = state.groups.iter();
     let groups = groups.filter(|(_, group)| group.entry.is_some()).count();
     let main = html! {
-        h1 { "Directory " small { "people and groups from LDAP or Active Directory" } }
+        h1 { "Directory " small { "users and groups from LDAP or Active Directory" } }
         @if state.properties.has_directory() {
             p {
-                (count(state.users.of_directory(), "account comes", "accounts come")) " from there, and "
-                (count(groups, "group", "groups")) ". They are changed there, and renewed every few minutes."
+                (count(state.users.of_directory(), "account comes", "accounts come")) " from the directory, and "
+                (count(groups, "group", "groups")) ". They are managed there and synced every few minutes."
             }
         } @else {
-            p { "None is set. Set " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) " last, because it starts the sync. The settings have the names that Openfire has for them." }
+            p { "No directory is configured. Set " (call.anchor(&link("setting", &[("key", "ldap.host")]), "ldap.host")) " last, because it starts the sync. The settings have the same names as in Openfire." }
         }
-        p { (call.anchor(&link("settings", &[("find", "ldap.")]), "All settings of the directory")) }
+        p { (call.anchor(&link("settings", &[("find", "ldap.")]), "All directory settings")) }
         (outcome)
         h2 { "Check" }
         (call.form("form", "directory", "check", html! {
-            label for="username" { "User who should be able to log in, if you like" }
+            label for="username" { "User for a test login (optional)" }
             input id="username" name="username" value=(call.form.get("username")) autocomplete="off" autocapitalize="none" spellcheck="false";
             label for="password" { "Password of that user" }
             input id="password" name="password" type="password" autocomplete="off";
             (call.button("main", "Check the settings"))
         }))
         @if state.properties.has_directory() {
-            h2 { "Renew" }
-            (call.act("directory", "renew", &[], "Renew people and groups now"))
+            h2 { "Sync" }
+            (call.act("directory", "renew", &[], "Sync users and groups now"))
         }
     };
     Shown::new("Directory", main)
@@ -64,16 +64,16 @@ pub async fn act(call: &Call) -> Result<Done> {
         }
         _ => return Err(Fault::unknown_form()),
     };
-    // The state of the request is from before the sync.
+    // The request's state snapshot predates the sync.
     Ok(Done::Asks(page(call, &service.local(), outcome)))
 }
 
 fn checked(check: &Check) -> Markup {
     let is_good = check.steps.iter().all(|step| step.good);
     html! {
-        h2 { @if is_good { "The settings work" } @else { "Something has to be changed" } }
+        h2 { @if is_good { "The settings work" } @else { "The check failed" } }
         div.scroll { table {
-            thead { tr { th { "Step" } th { "What came of it" } } }
+            thead { tr { th { "Step" } th { "Result" } } }
             tbody { @for step in &check.steps { tr {
                 td.keep { @if step.good { span.good { "● " } } @else { span.bad { "■ " } } (step.step) }
                 td.rest { (step.says) }
@@ -90,12 +90,12 @@ fn renewed(call: &Call, summary: &Summary) -> Markup {
             (call.act("directory", "renew", &[("confirmed", "yes")], "Confirm these changes"))
         }
         p {
-            (count(summary.people, "person", "people")) " found: " (summary.came) " new, " (summary.changed) " changed, "
+            (count(summary.people, "user", "users")) " found: " (summary.came) " new, " (summary.changed) " changed, "
             (summary.renamed) " renamed, "
-            (summary.left) " left. " (count(summary.changed_groups, "group has", "groups have")) " changed, " (summary.renamed_groups) " renamed."
+            (summary.left) " removed. " (count(summary.changed_groups, "group has", "groups have")) " changed, " (summary.renamed_groups) " renamed."
         }
         @if !summary.reasons.is_empty() {
-            p { (count(summary.left_out, "entry was", "entries were")) " left out:" }
+            p { (count(summary.left_out, "entry was", "entries were")) " skipped:" }
             ul { @for why in &summary.reasons { li { (why) } } }
         }
     }

@@ -1,4 +1,4 @@
-//! Takes every request through the same checks in the same order, and then to its page.
+//! The console's router: applies the same checks to every request, then dispatches it to its page.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,9 +19,9 @@ use super::{Console, avatar, backup, layout, live, login, request, sending, site
 
 const BASE: &str = "/console/";
 
-/// Where a path leads. Only assets and the login are for everybody.
+/// The route that a path maps to. Only assets and the login page are public.
 enum Target {
-    /// The way to the first page.
+    /// Redirects to the console's home page.
     Start,
     Asset(&'static Asset),
     Login,
@@ -57,10 +57,10 @@ impl Target {
     }
 }
 
-/// What a request says about its client.
+/// The client of a request.
 pub struct Client {
     pub address: IpAddr,
-    /// Whether it comes over TLS, by the word of a trusted proxy.
+    /// Whether the client uses TLS, as reported by a trusted proxy.
     pub is_secure: bool,
 }
 
@@ -82,14 +82,14 @@ impl Console {
         if !site::is_own_name(&self.service, &request) {
             return problem(
                 StatusCode::MISDIRECTED_REQUEST,
-                "This is not a name of this server. Add it to [console] hosts in the configuration.",
+                "This host name is not allowed. Add it to [console] hosts in the configuration.",
             );
         }
         if !self
             .service
             .allows_address(&self.service.local(), client.address)
         {
-            return problem(StatusCode::FORBIDDEN, "Your address is not allowed here.");
+            return problem(StatusCode::FORBIDDEN, "Access from your IP address is not allowed.");
         }
         let is_form = *request.method() == Method::POST;
         if !is_form && !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -107,7 +107,7 @@ impl Console {
         }
     }
 
-    /// Answers whoever is logged in.
+    /// Handles the routes that require a login.
     async fn inside(
         self: &Arc<Self>,
         target: Target,
@@ -154,7 +154,7 @@ impl Console {
     }
 }
 
-/// Remembers the choice of colours, and goes back.
+/// Stores the theme in a cookie and redirects to the home page.
 fn theme(call: &request::Call, client: &Client) -> HttpResponse {
     const YEAR: u32 = 365 * 24 * 60 * 60;
     let theme = match call.form.get("theme") {
@@ -167,10 +167,10 @@ fn theme(call: &request::Call, client: &Client) -> HttpResponse {
         .finish()
 }
 
-/// A page for those who are not logged in, with one sentence.
+/// A minimal error page that needs no login.
 pub fn problem(status: StatusCode, text: &str) -> HttpResponse {
     let body = html! {
-        body.alone { main { (layout::brand()) h1 { (text) } p { a href="./" { "To the first page" } } } }
+        body.alone { main { (layout::brand()) h1 { (text) } p { a href="./" { "Go to the overview" } } } }
     };
     html(response(status), layout::document(text, "", body))
 }

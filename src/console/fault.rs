@@ -1,4 +1,4 @@
-//! Says to people why something was not done.
+//! Console errors, with an HTTP status and a message for the user.
 
 use actix_web::http::StatusCode;
 
@@ -11,7 +11,7 @@ use crate::state::Refusal;
 pub struct Fault {
     pub status: StatusCode,
     pub text: String,
-    /// Whether it may have been done all the same.
+    /// Whether the change may have been applied despite the error.
     pub is_uncertain: bool,
 }
 
@@ -26,17 +26,17 @@ impl Fault {
         }
     }
 
-    /// Something in the form is wrong.
+    /// The form's input is invalid.
     pub fn wrong(text: impl Into<String>) -> Self {
         Self::new(StatusCode::UNPROCESSABLE_ENTITY, text)
     }
 
     /// No page has a form with this action.
     pub fn unknown_form() -> Self {
-        Self::wrong("This form is not known.")
+        Self::wrong("Unknown form action.")
     }
 
-    /// There is no such thing.
+    /// The named object does not exist.
     pub fn missing(what: &str, name: &str) -> Self {
         Self::new(
             StatusCode::NOT_FOUND,
@@ -52,21 +52,21 @@ impl From<ServiceError> for Fault {
             ServiceError::Invalid(invalid) => invalid.into(),
             ServiceError::Unavailable(Unavailable::NoMajority) => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
-                "Nothing was changed: this node has no contact with a majority. Try again, or use another node.",
+                "Nothing was changed: this node cannot reach a quorum. Try again, or use another node.",
             ),
             ServiceError::Unavailable(_) => Self {
                 is_uncertain: true,
                 ..Self::new(
                     StatusCode::SERVICE_UNAVAILABLE,
-                    "The cluster has not answered in time. Send the form again: it acts only once.",
+                    "The cluster did not respond in time. You can safely resubmit the form: it is applied only once.",
                 )
             },
             ServiceError::NotNow(why) => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
-                format!("Not now: {why}. Try again."),
+                format!("Temporarily unavailable: {why}. Try again."),
             ),
             ServiceError::OverBudget(over) => Self::wrong(format!("Nothing was changed: {over}.")),
-            ServiceError::TooLarge => Self::wrong("Nothing was changed: this is too much at once."),
+            ServiceError::TooLarge => Self::wrong("Nothing was changed: the request is too large."),
             ServiceError::Overloaded => Self::new(
                 StatusCode::SERVICE_UNAVAILABLE,
                 "Nothing was changed: this node is too busy. Try again in a moment.",
@@ -76,20 +76,20 @@ impl From<ServiceError> for Fault {
     }
 }
 
-/// People get a number that the log has, too.
+/// Logs the error and shows the user only a reference number that matches the log line.
 fn internal(why: &str) -> Fault {
     let number = ids::random_bytes::<4>().map_or(0, u32::from_be_bytes);
     let number = format!("{number:08x}");
-    tracing::error!(number, why, "a page of the console failed");
+    tracing::error!(number, why, "a console request failed");
     let text =
-        format!("Something is wrong with this node. Its log says more, under the number {number}.");
+        format!("Internal error. For details, search this node's log for {number}.");
     Fault::new(StatusCode::INTERNAL_SERVER_ERROR, text)
 }
 
 impl From<Refusal> for Fault {
     fn from(refusal: Refusal) -> Self {
         let text = match refusal {
-            Refusal::PreconditionFailed => "Somebody else has changed this meanwhile. The form still has what you wrote; save again to replace the other version.".to_owned(),
+            Refusal::PreconditionFailed => "Someone else has changed this in the meantime. Your input is kept below; save again to overwrite their version.".to_owned(),
             refusal => format!("Nothing was changed: {refusal}."),
         };
         Self::new(StatusCode::CONFLICT, text)

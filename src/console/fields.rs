@@ -1,4 +1,4 @@
-//! Names and values, as URLs and forms have them.
+//! URL-encoded query and form fields.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use actix_web::web::Payload;
 
 use crate::http::reading;
 
-/// In the order in which they came. A name can be there several times.
+/// Name-value pairs in their original order. A name can repeat.
 #[derive(Clone, Debug, Default)]
 pub struct Fields(Vec<(String, String)>);
 
@@ -38,14 +38,14 @@ impl Fields {
         self.find(name).is_some()
     }
 
-    /// Reads the body of a form of at most `most` bytes.
+    /// Reads a form body of at most `max_bytes` bytes.
     pub async fn read(payload: Payload, most: usize, patience: Duration) -> Option<Self> {
         let body = reading::read_unannounced(payload, most, patience).await;
         body.ok().map(|body| Self::parse(&body))
     }
 }
 
-/// The address of a page, relative to the console: `user?name=ann`.
+/// A page's URL, relative to the console: `user?name=ann`.
 pub fn link(page: &str, fields: &[(&str, &str)]) -> String {
     if fields.is_empty() {
         return page.to_owned();

@@ -1,4 +1,4 @@
-//! Files that people have uploaded: all of them, or those of one user.
+//! The list of uploaded files, for all users or for one.
 
 use std::sync::Arc;
 
@@ -58,7 +58,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { "Uploaded files" }
         div.tools {
-            (search(call, PAGE, "Name of a file"))
+            (search(call, PAGE, "File name"))
             (call.value("usage", usage))
         }
         (list(call, None).await)
@@ -66,12 +66,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(Shown::new("Uploaded files", main))
 }
 
-/// The same for a user.
+/// The files tab of a user's page.
 pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
     list(call, Some(name)).await
 }
 
-/// The newest first.
+/// Lists files, newest first.
 async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
     let (page, fields) = place(owner);
     let rows = |after: &str, words| {
@@ -85,7 +85,7 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
     let listing = Listing::read(call, page, rows).await;
     html! {
         @if listing.rows.is_empty() {
-            p.empty { "There are no files. XMPP clients upload pictures and other files that people send to each other." }
+            p.empty { "There are no files. XMPP clients upload the images and other files that users send to each other." }
         } @else {
             div.scroll { table {
                 thead { tr {
@@ -111,7 +111,7 @@ async fn list(call: &Call, owner: Option<&Localpart>) -> Markup {
     }
 }
 
-/// The page with the files of a user or of all, and what every form there has.
+/// The page that lists the files of `owner` (or of all users), and the fields that its forms carry.
 fn place(owner: Option<&Localpart>) -> (&'static str, Vec<(&str, &str)>) {
     match owner {
         Some(name) => ("user", vec![("name", name.as_str()), ("tab", TAB)]),
@@ -135,7 +135,7 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<Done> {
     if !call.is_sure() {
         let question = Question {
             what: format!("Remove the file {}", file.name),
-            about: html! { p { "This cannot be undone. Nobody can open it any more, also in old messages. Clients that have it keep it." } },
+            about: html! { p { "This cannot be undone. Links to it stop working, including those in old messages. Clients keep the copies they have downloaded." } },
             form: (page, "remove-file"),
             back: link(page, &fields),
             fields: [fields, vec![("file", text)]].concat(),
@@ -144,6 +144,6 @@ pub async fn remove(call: &Call, owner: Option<&Localpart>) -> Result<Done> {
         return Ok(question.ask(call));
     }
     call.service().remove_file(&call.caller(), number).await?;
-    let text = format!("The file {} is removed.", file.name);
+    let text = format!("The file {} was removed.", file.name);
     Ok(Done::said(link(page, &fields), text))
 }

@@ -1,5 +1,5 @@
-//! One search for everything: people by any part of their name or mail address, all else by the
-//! beginning of its name.
+//! Global search: users by any substring of their name or email address, everything else by name
+//! prefix.
 
 use maud::{Markup, html};
 
@@ -14,13 +14,13 @@ use super::listing::look;
 use super::pages::Shown;
 use super::request::Call;
 
-/// How many of each kind are shown.
+/// The maximum number of results of each kind.
 const SHOWN_MAX: usize = 10;
 
 pub async fn show(call: &Call) -> Result<Shown> {
     let text = call.query.get("q").trim();
     let lower = text.to_lowercase();
-    // Of an address the part before the @ counts.
+    // For a JID, search by its localpart.
     let name = BareJid::parse(text)
         .ok()
         .and_then(|jid| jid.node().map(str::to_owned))
@@ -73,13 +73,13 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let is_empty = found.iter().all(|(_, found)| found.is_empty());
     let main = html! {
         h1 { "“" (text) "”" }
-        @if is_empty { p.empty { "Nothing is called so. People are found by any part of their name or mail address, all else by the beginning of its name." } }
+        @if is_empty { p.empty { "No results. Users match on any part of their name or email address; everything else matches on the start of its name." } }
         @for (kind, found) in &found { (list(kind, found)) }
     };
     Ok(Shown::new(format!("{text} · Search"), main))
 }
 
-/// Those whose user name begins so come first.
+/// Finds users. Username prefix matches come first.
 async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String)> {
     let users = &call.state.users;
     let first = users.beginning(beginning, "").take(SHOWN_MAX);
@@ -105,14 +105,14 @@ async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String
     names.iter().map(shown).collect()
 }
 
-/// Whether a part of the key begins so.
+/// Whether any `.`- or `-`-separated segment of the key starts with `prefix`.
 fn has_part(key: &str, beginning: &str) -> bool {
     let key = key.to_lowercase();
     key.split(['.', '-'])
         .any(|part| part.starts_with(beginning))
 }
 
-/// The page of a user, a room or the pubsub service whose whole address was given.
+/// The page of the user, room or PubSub service with exactly this JID.
 fn exact(call: &Call, text: &str) -> Option<String> {
     let jid = BareJid::parse(text).ok()?;
     if let Some(user) = jid.local_user(call.service().domain()) {

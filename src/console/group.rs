@@ -1,4 +1,4 @@
-//! One group, with its people.
+//! The page of one group: members, settings and deletion.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use super::request::Call;
 use super::words::{count, number, time};
 use super::{audit, changed, managed, sharing};
 
-/// Somebody in the group.
+/// A member or admin of the group.
 impl Row for (&BareJid, Role) {
     const FIELDS: Fields = &[("jid", FieldType::Text), ("role", FieldType::Text)];
 
@@ -59,13 +59,13 @@ pub async fn show(call: &Call) -> Result<Shown> {
         return Ok(deletion(call, name, group));
     }
     let main = html! {
-        h1 { (name) " " small { (count(group.len(), "person", "people")) (managed::group_tag(call, name)) } }
+        h1 { (name) " " small { (count(group.len(), "member", "members")) (managed::group_tag(call, name)) } }
         @if let Some(entry) = entry {
             dl.facts {
-                div { dt { "Comes from the directory" } dd.mono { (entry.dn) } }
-                @if let Some(gone) = entry.gone { div { dt { "Removed there" } dd { (time(gone)) } } }
+                div { dt { "Directory entry" } dd.mono { (entry.dn) } }
+                @if let Some(gone) = entry.gone { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
             }
-            p.quiet { "Name, description and members are changed in the directory." }
+            p.quiet { "Name, description and members are managed in the directory." }
         }
         (people(call, name, group).await)
         @if call.may_send("group", "edit") {
@@ -100,7 +100,7 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
     let listing = Listing::read(call, "group", rows).await;
     let is_local = managed::group(call, name).is_none();
     html! {
-        @if listing.rows.is_empty() { p.empty { "Nobody is in this group." } } @else {
+        @if listing.rows.is_empty() { p.empty { "This group has no members." } } @else {
             div.scroll { table {
                 thead { tr { (listing.column(call, "", "jid", "User")) th { "Full name" } (listing.column(call, "", "role", "Role")) @if is_local { th { span.unseen { "Actions" } } } } }
                 tbody { @for (jid, role) in &listing.rows {
@@ -119,7 +119,7 @@ async fn people(call: &Call, name: &str, group: &Group) -> Markup {
         @if is_local {
             (call.form("tools", "group", "add", html! {
                 input type="hidden" name="name" value=(name);
-                input type="text" name="user" aria-label="User" placeholder="Name of a user" required autocapitalize="none";
+                input type="text" name="user" aria-label="User" placeholder="Username" required autocapitalize="none";
                 (call.button("", "Add"))
             }))
         }
@@ -136,10 +136,10 @@ fn deletion(call: &Call, name: &str, group: &Group) -> Shown {
     let rooms = call.state.rooms.of(&affiliate).count();
     let main = html! {
         h1 { "Delete the group " (name) "?" }
-        p { "The accounts stay. With the group go:" }
+        p { "The members' accounts are kept. Deleting the group removes:" }
         ul {
-            li { (count(group.len(), "place", "places")) " in it" }
-            @if group.shared { li { "the contacts that its people have through it" } }
+            li { (count(group.len(), "membership", "memberships")) " in the group" }
+            @if group.shared { li { "the shared roster entries that it gives its members" } }
             li { "its affiliations to " (number(rooms as u64)) " rooms" }
         }
         form.form method="post" action="group" {

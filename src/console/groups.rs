@@ -1,4 +1,4 @@
-//! Groups of users: the list, and new ones.
+//! The group list and the form for a new group.
 
 use std::sync::Arc;
 
@@ -60,12 +60,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
             @if call.may_open("new-group") { a.button.end href="new-group" { "New group" } }
         }
         @if listing.rows.is_empty() {
-            p.empty { @if find.is_empty() { "There are no groups. With one, many people get an affiliation to a room at once, or see each other as contacts." } @else { "No group fits “" (find) "”." } }
+            p.empty { @if find.is_empty() { "There are no groups. Use a group to give many users a room affiliation at once, or to put them in each other's rosters." } @else { "No group matches “" (find) "”." } }
         } @else {
             div.scroll { table {
                 thead { tr {
-                    (listing.column(call, "", "name", "Name")) (listing.column(call, "n", "-people", "People"))
-                    th { "Contacts" } (listing.column(call, "less", "description", "Description"))
+                    (listing.column(call, "", "name", "Name")) (listing.column(call, "n", "-people", "Members"))
+                    th { "Shared roster" } (listing.column(call, "less", "description", "Description"))
                 } }
                 tbody { @for (name, group) in &listing.rows {
                     tr id=(call.row(id("group", name))) {
@@ -111,6 +111,6 @@ pub async fn create(call: &Call) -> Result<Done> {
         .await?;
     Ok(Done::said(
         link("group", &[("name", &name)]),
-        format!("The group {name} is there. Now add people."),
+        format!("The group {name} was created. You can add members now."),
     ))
 }

@@ -1,21 +1,21 @@
-//! What browsers may do with the pages of the console.
+//! Security headers for console responses.
 
 use actix_web::HttpResponse;
 use actix_web::HttpResponseBuilder;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderName};
 
-/// Everything comes from this server, and nothing is written into the page itself.
+/// Allows only same-origin resources, and no inline scripts or styles.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
     connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
-/// A response that no other site can read, frame or learn from.
+/// A response that other sites cannot read or frame, and that leaks no referrer.
 pub fn response(status: StatusCode) -> HttpResponseBuilder {
     const HEADERS: [(HeaderName, &str); 6] = [
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::X_FRAME_OPTIONS, "DENY"),
-        // With `no-referrer` browsers would not say from which site a form comes.
+        // With `no-referrer`, browsers would send `Origin: null` on form submissions.
         (header::REFERRER_POLICY, "same-origin"),
         (header::CACHE_CONTROL, "no-store"),
         (
@@ -30,7 +30,7 @@ pub fn response(status: StatusCode) -> HttpResponseBuilder {
     response
 }
 
-/// Leads to a page of the console.
+/// Redirects to a console page.
 pub fn redirect(to: &str) -> HttpResponseBuilder {
     let mut response = response(StatusCode::SEE_OTHER);
     response.insert_header((header::LOCATION, to));

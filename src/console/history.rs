@@ -1,4 +1,4 @@
-//! The last 15 minutes of a few figures, and since when this node has no contact with a majority.
+//! Samples 15 minutes of statistics for the charts, and tracks when this node lost its quorum.
 
 use std::collections::VecDeque;
 use std::future::ready;
@@ -14,13 +14,13 @@ const EVERY: Duration = Duration::from_secs(15);
 /// 15 minutes.
 const SAMPLES: usize = 61;
 
-/// The figures at one moment.
+/// The statistics at one point in time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     pub at: Timestamp,
     pub people: u64,
     pub rooms: u64,
-    /// Messages in the archive since it began.
+    /// The total number of messages ever archived.
     pub messages: u64,
     /// Log index.
     pub index: u64,
@@ -39,7 +39,7 @@ impl History {
         samples.iter().copied().collect()
     }
 
-    /// Since when this node has no contact with a majority.
+    /// When this node lost contact with a quorum, if it has none.
     pub fn cut_off(&self) -> Option<Timestamp> {
         *self.cut_off.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -58,7 +58,7 @@ impl History {
 }
 
 impl Console {
-    /// The figures now. They are counters, so this costs nothing.
+    /// The current statistics. This only reads counters, so it is cheap.
     pub fn now(&self) -> Sample {
         let state = self.service.local();
         Sample {
@@ -71,7 +71,7 @@ impl Console {
     }
 }
 
-/// Starts the worker that samples the figures for the charts.
+/// Starts the worker that samples the statistics for the charts.
 pub fn start_sampling(console: &Arc<Console>) {
     let sampled = Arc::clone(console);
     let sample = move || {
@@ -82,7 +82,7 @@ pub fn start_sampling(console: &Arc<Console>) {
     console.service.workers().spawn(worker, sample);
 }
 
-/// Notes when the contact with a majority ends, and when it comes back.
+/// Records when this node loses and regains contact with a quorum.
 pub async fn watch_contact(console: Weak<Console>) {
     while let Some(lease) = console
         .upgrade()

@@ -1,4 +1,4 @@
-//! Moves in from another server: the upload of a dump, what would come over, and a button to go on.
+//! Migration from Openfire in the console: upload a database dump, preview it, and run the import.
 
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -27,14 +27,14 @@ use super::{Console, headers, layout, moved};
 
 const BEGUN: &str = "The import was started.";
 const READING: &str = "reading the dump";
-/// What the token of the login that started the import is signed for.
+/// The purpose string for signing the token of the login that started the import.
 const STARTER: &str = "import";
-/// How long that login can still see the outcome, although it has ended.
+/// How long that login can still see the outcome after it has ended.
 const OUTCOME_GRACE: Duration = Duration::from_secs(600);
 
-/// How far this node is with an import.
+/// The state of the import on this node.
 pub struct Moving {
-    /// Where the import asks the cluster.
+    /// The runtime on which the import thread submits its batches.
     runtime: Handle,
     step: Mutex<Step>,
     /// A signature by the login that started the last import.
@@ -44,15 +44,15 @@ pub struct Moving {
 #[derive(Clone)]
 enum Step {
     Nothing,
-    /// A dump was read.
+    /// A dump was uploaded and analyzed.
     Read(Arc<Upload>, Arc<Report>),
-    /// What it is doing, and what it has imported so far.
+    /// The current activity, and what has been imported so far.
     Runs(String, Arc<Tallies>),
-    /// What became of it, or why it has stopped, and when.
+    /// The outcome or error, and when the import ended.
     Over(Arc<std::result::Result<Tallies, String>>, Instant),
 }
 
-/// A dump that a browser has sent. It is gone with its file.
+/// An uploaded dump. Its temporary file is deleted on drop.
 struct Upload {
     name: String,
     file: File,
@@ -60,7 +60,7 @@ struct Upload {
 }
 
 impl Moving {
-    /// Call it on a tokio runtime.
+    /// Must be called within a Tokio runtime.
     pub fn new() -> Self {
         Self {
             runtime: Handle::current(),
@@ -89,7 +89,7 @@ impl Moving {
         is_signed(token, STARTER, "", &signature)
     }
 
-    /// After a logout the token shows nothing any more.
+    /// Revokes the token's access to the status page on logout.
     pub fn forget_login(&self, token: &str) {
         if self.is_starter(token) {
             self.set_starter(String::new());
@@ -115,7 +115,7 @@ impl Moving {
         let body = html! {
             body { main {
                 (layout::brand())
-                h1 { "Move in" }
+                h1 { "Import" }
                 p.notice {
                     "Your login has ended. If the import has replaced your password, use the one from the old server. "
                     a href="login?to=import" { "Log in again" }
@@ -123,14 +123,14 @@ impl Moving {
                 (status(&step))
             } }
         };
-        let page = layout::document("Move in", "", body);
+        let page = layout::document("Import", "", body);
         Some(headers::html(response, page))
     }
 }
 
 impl Upload {
     fn dump(&self) -> std::result::Result<Dump, String> {
-        // The file has no name of its own any more.
+        // The file is unlinked, so it is reopened through its descriptor.
         let path = PathBuf::from(format!("/proc/self/fd/{}", self.file.as_raw_fd()));
         let dump = Dump::read(&path, self.options.clone(), &|file| Box::new(file));
         let named = |error: Problem| {
@@ -167,11 +167,11 @@ impl Upload {
     }
 }
 
-/// The part of the cluster's page about this.
+/// The migration section of the cluster page.
 pub fn section() -> Markup {
     html! {
-        h2 { "Move in" }
-        p { "Accounts with their passwords, contacts, groups, rooms and messages can " a href="import" { "come over from Openfire" } "." }
+        h2 { "Import" }
+        p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } "." }
     }
 }
 
@@ -182,44 +182,44 @@ pub async fn show(call: &Call) -> Result<Shown> {
         Step::Read(upload, report) => html! {
             h1 { (upload.name) }
             (moved::report(&report))
-            @if report.is_undecided() { p { "It can be imported all the same, as far as that goes." } }
+            @if report.is_undecided() { p { "You can still import it, with the limitations above." } }
             (own_password(call))
             div.tools {
                 (call.form("act", "import", "import", call.button("main", "Import")))
-                (call.act("import", "forget", &[], "Take another file"))
+                (call.act("import", "forget", &[], "Choose another file"))
             }
         },
         step @ (Step::Runs(..) | Step::Over(..)) => html! {
-            h1 { "Move in" }
+            h1 { "Import" }
             (call.block("moving", running(&step)))
         },
     };
-    Ok(Shown::new("Move in", main))
+    Ok(Shown::new("Import", main))
 }
 
 fn choose(call: &Call) -> Markup {
     html! {
-        h1 { "Move in from Openfire" }
-        p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and says what would come over. Nothing is changed yet." }
+        h1 { "Import from Openfire" }
+        p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and shows what would be imported. Nothing is changed yet." }
         form.form method="post" action="import" enctype="multipart/form-data" {
             (call.hidden("upload"))
             label for="security" { "conf/security.xml of Openfire" }
             input id="security" name="security" type="file" accept=".xml";
-            p.hint { "Newer installations need it to read passwords. Without it accounts keep the keys that they have." }
-            label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Programs go on with the API secret of Openfire" }
-            label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import it at once, unless something has to be decided first" }
+            p.hint { "Newer installations need it to decrypt passwords. Without it, accounts keep their existing SCRAM credentials." }
+            label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
+            label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import immediately, unless a decision is needed first" }
             @if call.state.nodes.len() > 1 {
-                p.hint { "Only this node, " (own_name(call)) ", gets the file. Behind a load balancer the next click may reach another one. So open the console at the address of one node, or import at once. " a href="audit" { "The audit log" } " says what has come over." }
+                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer the next request may reach another node, so open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
             }
             label for="dump" { "Dump" }
             input id="dump" name="dump" type="file" required;
             (own_password(call))
-            (call.button("main", "Read it"))
+            (call.button("main", "Upload the dump"))
         }
     }
 }
 
-/// Warns the one whom an import logs out.
+/// Warns the `admin` user that the import replaces their password and logs them out.
 fn own_password(call: &Call) -> Markup {
     html! {
         @if call.viewer.who.name.as_str() == "admin" {
@@ -228,7 +228,7 @@ fn own_password(call: &Call) -> Markup {
     }
 }
 
-/// What this node is called.
+/// This node's display name.
 fn own_name(call: &Call) -> String {
     call.console
         .node_name(&call.state, call.service().own_node())
@@ -238,7 +238,7 @@ fn running(step: &Step) -> Markup {
     html! {
         (status(step))
         @if matches!(step, Step::Over(..)) {
-            p { a href="users" { "To the users" } " · " a href="import?again=yes" { "Import again" } }
+            p { a href="users" { "View users" } " · " a href="import?again=yes" { "Import again" } }
         }
     }
 }
@@ -265,20 +265,20 @@ pub async fn act(call: &Call) -> Result<Done> {
         (_, Step::Runs(..)) => Err(Fault::wrong("An import is running.")),
         ("forget", _) => {
             moving.set(Step::Nothing);
-            Ok(Done::said("import", "The file is gone from this node."))
+            Ok(Done::said("import", "The uploaded file was discarded."))
         }
         ("import", Step::Read(upload, _)) => {
             begin(call, upload)?;
             Ok(Done::said("import", BEGUN))
         }
         _ => Err(Fault::wrong(format!(
-            "There is no file at this node, {}. If another one has it, open the console at its address; or send the file again.",
+            "No dump was uploaded to this node, {}. Open the console on the node that received it, or upload it again.",
             own_name(call)
         ))),
     }
 }
 
-/// Imports a dump that was read. It may take hours, and must not keep the node from stopping.
+/// Starts the import on a detached thread: it may take hours, and must not block shutdown.
 fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
     let console = Arc::clone(&call.console);
     let caller = Caller {
@@ -300,12 +300,12 @@ fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
     let begun = thread::Builder::new().name("import".into()).spawn(work);
     begun.map_err(|error| {
         call.console.moving.set(Step::Nothing);
-        Fault::wrong(format!("The import cannot begin: {error}."))
+        Fault::wrong(format!("Cannot start the import: {error}."))
     })?;
     Ok(())
 }
 
-/// Takes the form with the dump.
+/// Handles the dump upload form.
 pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<Done> {
     call.check_form("import", "upload")?;
     let console = Arc::clone(&call.console);

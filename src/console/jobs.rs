@@ -1,4 +1,4 @@
-//! Jobs: how far they are, what has failed, and a button to stop them.
+//! The bulk jobs page: progress, failed lines, and stopping a job.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use super::question::Question;
 use super::request::Call;
 use super::words::{id, number, time};
 
-/// A line that has failed.
+/// A failed line.
 impl Row for (u64, &Arc<Failure>) {
     const FIELDS: Fields = &[];
 
@@ -29,11 +29,11 @@ impl Row for (u64, &Arc<Failure>) {
     }
 }
 
-/// The part of the cluster's page about this.
+/// The jobs section of the cluster page.
 pub fn section() -> Markup {
     html! {
         h2 { "Jobs" }
-        p { "Programs can hand in many requests at once. " a href="jobs" { "See how far they are" } "." }
+        p { "API clients can submit many requests as one job. " a href="jobs" { "View jobs" } "." }
     }
 }
 
@@ -49,10 +49,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { "Jobs" }
         @if jobs.is_empty() {
-            p.empty { "There are none. " code { "hearth job create" } " hands in many requests at once." }
+            p.empty { "There are no jobs. " code { "hearth job create" } " submits many requests as one job." }
         } @else {
             div.scroll { table {
-                thead { tr { th { "Job" } th { "By" } th.less { "Begun" } th.n { "Done" } th.n { "Failed" } th { "State" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "Job" } th { "By" } th.less { "Started" } th.n { "Done" } th.n { "Failed" } th { "State" } th { span.unseen { "Actions" } } } }
                 tbody { @for (number, job) in jobs { (row(call, number, job)) } }
             } }
         }
@@ -70,12 +70,12 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
         }
     };
     let state = match job.phase {
-        Phase::Arrives => "arrives",
-        Phase::Runs => "runs",
+        Phase::Arrives => "uploading",
+        Phase::Runs => "running",
         Phase::Done => "done",
         Phase::Stopped => "stopped",
     };
-    let label = if job.is_over() { "Forget" } else { "Stop…" };
+    let label = if job.is_over() { "Delete" } else { "Stop…" };
     html! {
         tr id=(call.row(id("job", &name))) {
             td { (name) }
@@ -89,7 +89,7 @@ fn row(call: &Call, job_number: u64, job: &Job) -> Markup {
     }
 }
 
-/// The lines of a job that have failed.
+/// The page of a job's failed lines.
 async fn failures(call: &Call, job: u64) -> Result<Shown> {
     let rows = |after: &str, _| {
         let last = after.parse().unwrap_or(0);
@@ -101,7 +101,7 @@ async fn failures(call: &Call, job: u64) -> Result<Shown> {
         h1 { "Job " (job) " " small { "lines that failed" } }
         @if listing.rows.is_empty() { p.empty { "No line has failed." } } @else {
             div.scroll { table {
-                thead { tr { th { "Line" } th { "Why" } } }
+                thead { tr { th { "Line" } th { "Reason" } } }
                 tbody { @for (line, why) in &listing.rows { tr {
                     td { (number(*line)) }
                     td { (reason(why)) }
@@ -124,7 +124,7 @@ fn reason(failure: &Failure) -> String {
     }
 }
 
-/// The number of a job that the viewer may see.
+/// Parses the id of a job that the viewer may see.
 fn named(call: &Call, name: &str) -> Result<u64> {
     let caller = call.caller();
     let found = name.parse().ok().filter(|job| {
@@ -141,18 +141,18 @@ pub async fn act(call: &Call) -> Result<Done> {
     if !is_over && !call.is_sure() {
         let question = Question {
             what: format!("Stop the job {name}"),
-            about: html! { p { "What is done stays done. What is left is not carried out." } },
+            about: html! { p { "Completed requests are not rolled back. The remaining ones are not executed." } },
             form: ("jobs", "stop"),
             fields: vec![("name", name)],
-            button: "Stop it",
+            button: "Stop the job",
             back: "jobs".into(),
         };
         return Ok(question.ask(call));
     }
     call.service().stop_job(&call.caller(), job).await?;
     let text = match is_over {
-        true => format!("The job {name} is forgotten."),
-        false => format!("The job {name} goes no further."),
+        true => format!("The job {name} was deleted."),
+        false => format!("The job {name} was stopped."),
     };
     Ok(Done::said("jobs", text))
 }

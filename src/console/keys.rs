@@ -1,4 +1,4 @@
-//! API keys, and who else can administer.
+//! The API keys page, which also lists administrators.
 
 use maud::{Markup, html};
 
@@ -14,7 +14,7 @@ use super::request::Call;
 use super::rights::{described, fields, filled, last_day};
 use super::words::{ago, count, id};
 
-/// How long a new key lasts unless something else is said, in milliseconds.
+/// The default lifetime of a new key, in milliseconds.
 const LASTS: i64 = 365 * 24 * 60 * 60 * 1000;
 
 pub async fn show(call: &Call) -> Result<Shown> {
@@ -22,17 +22,17 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { (count(keys.len(), "API key", "API keys")) }
         div.tools {
-            span { "Programs use a key instead of a password. It can do only what it is made for." }
+            span { "API clients use a key instead of a password. Each key is limited to its scopes." }
             @if call.may_open("webhooks") { a.button href="webhooks" { "Webhooks" } }
             @if call.may_open("new-key") { a.button.end href="new-key" { "New key" } }
         }
-        @if keys.is_empty() { p.empty { "There are no keys. Programs then need the secret that opens everything." } } @else {
+        @if keys.is_empty() { p.empty { "There are no keys. Without one, API clients need the shared secret, which grants full access." } } @else {
             div.scroll { table {
-                thead { tr { th { "Name" } th { "Can do" } th { "Last day" } th { "Last use" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "Name" } th { "Scopes" } th { "Valid through" } th { "Last used" } th { span.unseen { "Actions" } } } }
                 tbody { @for (name, key) in keys { (row(call, name, key)) } }
             } }
         }
-        h2 { "People who can administer" }
+        h2 { "Administrators" }
         (people(call))
     };
     Ok(Shown::new("API keys", main))
@@ -48,13 +48,13 @@ fn row(call: &Call, name: &str, key: &Key) -> Markup {
             td {
                 @match rights.expires {
                     _ if key.is_paused => span.bad { "paused: the user is locked" },
-                    Some(end) if rights.are_over(Timestamp::now()) => span.bad { "ended " (last_day(end)) },
+                    Some(end) if rights.are_over(Timestamp::now()) => span.bad { "expired " (last_day(end)) },
                     Some(end) => (last_day(end)),
-                    None => "none",
+                    None => "no expiry",
                 }
             }
             (call.cell(&id("used", name), "", key.used.map_or_else(|| "–".into(), ago)))
-            td { (call.act("keys", "end", &[("name", name)], "End…")) }
+            td { (call.act("keys", "end", &[("name", name)], "Revoke…")) }
         }
     }
 }
@@ -70,7 +70,7 @@ fn people(call: &Call) -> Markup {
     });
     html! {
         div.scroll { table {
-            thead { tr { th { "User" } th { "Can do" } } }
+            thead { tr { th { "User" } th { "Permissions" } } }
             tbody { @for (jid, user, what) in admins.chain(assistants) {
                 tr {
                     td { @if let Some(user) = user { (call.anchor(&link("user", &[("name", &user), ("tab", "rights")]), jid)) } @else { (jid) } }
@@ -92,7 +92,7 @@ pub async fn new(call: &Call) -> Result<Shown> {
             (call.hidden("create"))
             label for="name" { "Name" }
             input id="name" name="name" value=(call.filled("name", "")) required autofocus maxlength="32" pattern="[a-z0-9\\-]+" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="name-hint";
-            p.hint id="name-hint" { "Small letters, digits and -. The audit log names it." }
+            p.hint id="name-hint" { "Lowercase letters, digits and hyphens. The name appears in the audit log." }
             (fields(call, &in_a_year))
             (call.button("main", "Create the key"))
         }
@@ -100,7 +100,7 @@ pub async fn new(call: &Call) -> Result<Shown> {
     Ok(Shown::new("New API key", main))
 }
 
-/// Shows the secret of the new key. Only this page ever has it.
+/// Creates a key and shows its secret, which is never shown again.
 pub async fn create(call: &Call) -> Result<Done> {
     let (name, rights, caller) = (call.form.get("name").trim(), filled(call)?, call.caller());
     let secret = call.service().create_key(&caller, name, rights).await?;
@@ -108,7 +108,7 @@ pub async fn create(call: &Call) -> Result<Done> {
         h1 { "The API key " (name) }
         p { b { "Copy it now. It is not shown again." } }
         pre id="secret" { (secret.expose()) }
-        p { "Programs send it with each request:" }
+        p { "Send it with each request:" }
         pre { "Authorization: Bearer " (secret.expose()) }
         p { a.button href="keys" { "Done" } }
     };
@@ -125,14 +125,14 @@ pub async fn act(call: &Call) -> Result<Done> {
     }
     if call.is_sure() {
         call.service().delete_key(&call.caller(), name).await?;
-        return Ok(Done::said("keys", format!("The API key {name} has ended.")));
+        return Ok(Done::said("keys", format!("The API key {name} was revoked.")));
     }
     let question = Question {
-        what: format!("End the API key {name}"),
-        about: html! { p { "Programs that use it are refused at once. It cannot be brought back." } },
+        what: format!("Revoke the API key {name}"),
+        about: html! { p { "Requests that use it are rejected immediately. This cannot be undone." } },
         form: ("keys", "end"),
         fields: vec![("name", name)],
-        button: "End it",
+        button: "Revoke the key",
         back: "keys".into(),
     };
     Ok(question.ask(call))

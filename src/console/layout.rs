@@ -1,4 +1,4 @@
-//! The frame of all pages: the bar, messages, and the foot.
+//! The layout shared by all pages: navigation bar, flash messages and footer.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -10,7 +10,7 @@ use super::words::{number, time};
 
 const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d="M2.5 17.5v-7L10 3l7.5 7.5v7"/><path d="M10 17.5c-2 0-3.2-1.3-3.2-3 0-2.3 2.2-2.9 2.6-5 2 1 3.8 2.9 3.8 5 0 1.7-1.2 3-3.2 3Z"/></svg>"#;
 
-/// What was done by the form before, or why it was not.
+/// A flash message: the result of the previous form submission.
 pub enum Message {
     Done { text: String, undo: Option<Undo> },
     Failed(String),
@@ -40,12 +40,13 @@ pub fn brand() -> Markup {
     html! { a.brand href="./" { (PreEscaped(FLAME)) "Hearth" } }
 }
 
-/// A page with its frame. `path` is where it is, and `tab` the page in the bar that it belongs to.
+/// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
+/// to.
 pub fn page(call: &Call, tab: &str, path: &str, shown: Shown, message: Option<Message>) -> String {
     let viewer = &call.viewer;
     let body = html! {
         body data-live=(path) data-index=(call.state.index) data-ends=(viewer.ends.0) {
-            a.skip href="#main" { "Skip to the page" }
+            a.skip href="#main" { "Skip to content" }
             (bar(call, tab))
             main id="main" tabindex="-1" {
                 (contact(call))
@@ -77,14 +78,14 @@ fn bar(call: &Call, tab: &str) -> Markup {
     }
 }
 
-/// Says so if this node is cut off, or if nothing can be changed.
+/// A notice if this node has lost its quorum or the login is read-only.
 pub fn contact(call: &Call) -> Markup {
     let cut_off = call.console.history.cut_off();
     let notice = html! {
         @if let Some(since) = cut_off {
             p.notice.bad { span {
-                b { "This node has not heard from a majority since " (time(since)) " UTC." }
-                " You see what it knew at entry " (number(call.state.index)) ". Nothing can be changed here."
+                b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
+                " It shows its state as of log entry " (number(call.state.index)) ". Nothing can be changed here."
             } }
         } @else if let Some(why) = call.viewer.reads_only {
             p.notice { span { (why) " " a href="login" { "Log in again" } } }
@@ -104,7 +105,7 @@ fn said(call: &Call, message: Message) -> Markup {
                 }
             }
         },
-        Message::Failed(text) => html! { p.notice.failed { span { b { "Not done. " } (text) } } },
+        Message::Failed(text) => html! { p.notice.failed { span { b { "Failed. " } (text) } } },
     }
 }
 
@@ -123,7 +124,7 @@ fn foot(call: &Call) -> Markup {
             form.choices method="post" action="theme" {
                 (call.hidden("theme"))
                 fieldset {
-                    legend.unseen { "Colours" }
+                    legend.unseen { "Theme" }
                     @for (value, label) in [("", "System"), ("light", "Light"), ("dark", "Dark")] {
                         button name="theme" value=(value) aria-pressed=(if theme == value { "true" } else { "false" }) { (label) }
                     }

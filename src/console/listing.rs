@@ -1,4 +1,4 @@
-//! Long lists, page by page. Order, filters and pages are those of the API.
+//! Paginated lists. Sorting, filters and cursors work as in the API.
 
 use std::iter;
 
@@ -13,15 +13,16 @@ use crate::actions::pages::{
 use super::fields::link;
 use super::request::Call;
 
-/// How many rows a page has.
+/// Rows per page.
 const ROWS: usize = 50;
-/// After so many records others get their turn.
+/// A scan yields to other tasks after this many records.
 const RECORDS: usize = 1024;
-/// Only so many characters of a text decide the order. This keeps the link to the next page short.
+/// Strings are sorted by at most this many characters, which keeps the cursor in the next-page link
+/// short.
 const SORTED_CHARS: usize = 100;
-/// What the links of a list keep of the address of its page.
+/// The query parameters that a list's links preserve.
 const KEPT: [&str; 5] = ["service", "name", "tab", "node", FIND];
-/// What is written into the field that finds rows.
+/// The query parameter of the search field.
 const FIND: &str = "find";
 const SORT: &str = "sort";
 const AFTER: &str = "after";
@@ -29,12 +30,12 @@ const AFTER: &str = "after";
 /// The names and types of fields.
 pub type Fields = &'static [(&'static str, FieldType)];
 
-/// A row of a list that has pages.
+/// A row of a paginated list.
 pub trait Row {
-    /// By these fields people can order and filter the list. The API calls them so, too.
+    /// The fields that the list can be sorted and filtered by, named as in the API.
     const FIELDS: Fields;
 
-    /// The name that no other row has.
+    /// The row's unique key.
     fn key(&self) -> String;
 
     fn field(&self, call: &Call, name: &str) -> Value;
@@ -44,16 +45,16 @@ pub trait Row {
 pub struct Listing<T> {
     page: &'static str,
     pub rows: Vec<T>,
-    /// How many more there are, at most as many as a page has.
+    /// How many rows follow this page, capped at one page.
     spare: usize,
     sort: Option<Sort>,
-    /// Where the next page begins.
+    /// The cursor of the next page.
     next: Option<String>,
 }
 
 impl<T: Row> Listing<T> {
-    /// Reads a page of a list. `rows` gets the key of the last row before it, and the words that people
-    /// look for. It gives nothing for a record without them.
+    /// Reads one page. `rows` receives the key of the previous page's last row and the search
+    /// words, and yields `None` for each record that does not match.
     pub async fn read<'c, I: Iterator<Item = Option<T>>>(
         call: &'c Call,
         page: &'static str,
@@ -74,11 +75,11 @@ impl<T: Row> Listing<T> {
             (Some(order), Some(cursor)) => ("", cursor.lower_bound(order)),
             (Some(_), None) => ("", Vec::new()),
             (None, Some(cursor)) => (cursor.key.as_str(), Vec::new()),
-            // Older bookmarks have the key itself.
+            // Old bookmarks hold the raw key instead of a cursor.
             (None, None) => (after, Vec::new()),
         };
         let mut found: Vec<(SortKey, T)> = Vec::new();
-        // In another order rows move all the time. So such a list stays as it was opened.
+        // Sorted rows would move around constantly, so a sorted list gets no live updates.
         if !(call.is_update && sort.is_some()) {
             look(rows(start, words), |row| {
                 if !filter.matches(|path| value(call, &row, path)) {
@@ -99,7 +100,7 @@ impl<T: Row> Listing<T> {
             .await;
         }
         let spare = found.len().saturating_sub(ROWS);
-        // Its updates have the rows of the next page, too: rows move there when new ones come.
+        // Live updates include the next page's rows, because insertions push displayed rows there.
         if !call.is_update {
             found.truncate(ROWS);
         }
@@ -119,13 +120,13 @@ impl<T: Row> Listing<T> {
         }
     }
 
-    /// Says that there are new rows. It stays hidden until the script finds some.
+    /// The "new rows" button. It stays hidden until the script detects some.
     pub fn news(&self) -> Markup {
         html! { button type="button" id="news" hidden data-spare=(self.spare) {} }
     }
 
-    /// The head of a column. A click orders the list by this field, another one the other way, and a third
-    /// one takes that back.
+    /// A column header. Successive clicks sort by this field, reverse the order, and clear the
+    /// sort.
     pub fn column(&self, call: &Call, class: &str, field: &str, title: &str) -> Markup {
         let first = Sort::parse(field);
         let sort = self.sort.as_ref().filter(|sort| sort.field == first.field);
@@ -146,7 +147,7 @@ impl<T: Row> Listing<T> {
         }
     }
 
-    /// The ways to the first and the next page.
+    /// Links to the first and the next page.
     pub fn more(&self, call: &Call) -> Markup {
         let sort = (SORT, call.query.get(SORT));
         html! {
@@ -182,7 +183,8 @@ fn sort_key(call: &Call, row: &impl Row, order: &RowOrder) -> SortKey {
     key
 }
 
-/// Takes the records that fit, until `take` says that it has enough. There may be millions.
+/// Passes matching records to `take` until it returns true. Yields periodically, as there may be
+/// millions.
 pub async fn look<T>(records: impl Iterator<Item = Option<T>>, mut take: impl FnMut(T) -> bool) {
     for (count, record) in iter::zip(1.., records) {
         if record.is_some_and(&mut take) {
@@ -194,7 +196,7 @@ pub async fn look<T>(records: impl Iterator<Item = Option<T>>, mut take: impl Fn
     }
 }
 
-/// The field that finds rows by words or by a filter.
+/// The search field, which accepts words or a filter expression.
 pub fn search(call: &Call, page: &str, label: &str) -> Markup {
     let others = KEPT.into_iter().filter(|name| *name != FIND);
     let others = others

@@ -1,7 +1,7 @@
-//! Keeps a page up to date while somebody looks at it (server-sent events).
+//! Live page updates with server-sent events.
 //!
-//! All nodes apply the same log, so this asks no other node. The page is rendered again when the
-//! log has grown, and the values that differ are sent, under the ids that they have in the page.
+//! All nodes apply the same log, so no other node is contacted. The page is rendered again when the
+//! log advances, and the changed values are sent, keyed by their element ids.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -23,16 +23,17 @@ use super::headers::response;
 use super::pages::{self, Page};
 use super::request::{Call, Live, Viewer};
 
-/// How many pages can be kept up to date at once. Each costs some memory and a little time.
+/// The maximum number of concurrent streams. Each costs some memory and CPU time.
 const STREAMS_MAX: usize = 200;
-/// The least time between two updates.
+/// The minimum interval between updates.
 const PACE: Duration = Duration::from_secs(1);
-/// A search may look at millions of accounts. After an update there is a rest of so many times as long.
+/// A search may scan millions of accounts, so after each render the stream pauses for this multiple
+/// of the render time.
 const REST: u32 = 20;
-/// The most time between two looks: a node can fall silent without a log entry.
+/// The maximum interval between renders: a node can become unreachable without a new log entry.
 const LOOK: Duration = Duration::from_secs(3);
-/// The longest silence. It keeps proxies from closing the stream, and `console.js` treats a stream
-/// without pings as lost.
+/// The maximum idle time. Pings keep proxies from closing the stream, and `console.js` treats a
+/// stream without them as lost.
 const PING_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The events besides updates. `console.js` has a listener for each.
@@ -41,13 +42,13 @@ const LOGGED_OUT: &str = "event: out\ndata:\n\n";
 const NOT_LIVE: &str = "event: static\ndata:\n\n";
 const TOO_MANY_STREAMS: &str = "event: busy\ndata:\n\n";
 
-/// A page that somebody looks at.
+/// The live update stream of one open page.
 struct Watched {
     console: Arc<Console>,
     viewer: Viewer,
     page: &'static Page,
     query: Fields,
-    /// What the browser shows.
+    /// The values that the browser currently shows.
     values: HashMap<String, String>,
     rows: Vec<String>,
     index: u64,
@@ -92,11 +93,11 @@ pub fn stream(call: Call) -> HttpResponse {
     });
     response(StatusCode::OK)
         .content_type("text/event-stream")
-        .insert_header(("x-accel-buffering", "no")) // nginx would keep events back
+        .insert_header(("x-accel-buffering", "no")) // nginx would otherwise buffer events
         .streaming(Box::pin(events))
 }
 
-/// The answer to a stream without a valid login. A browser cannot see a redirect of a stream.
+/// The response to a stream request without a valid login. `EventSource` does not expose redirects.
 pub fn logged_out() -> HttpResponse {
     last_event(LOGGED_OUT)
 }
@@ -158,14 +159,14 @@ impl Watched {
         }
     }
 
-    /// Waits until there may be something new.
+    /// Waits until the page may have changed.
     async fn changed(&self) {
         sleep_until(self.due).await;
         let applied = self.console.service.applied(self.index + 1);
         let _ = timeout_at(self.due + LOOK, applied).await;
     }
 
-    /// The values that have changed, as an event.
+    /// An event with the values that have changed, if any.
     fn difference(&mut self, live: Live) -> Option<String> {
         let mut set = serde_json::Map::new();
         for (id, value) in live.values {

@@ -1,7 +1,7 @@
-//! The login page: administrators with their password.
+//! Console login and logout.
 //!
-//! A console that needs a majority to let people in is gone when it is needed. So a node without
-//! one checks the password against its own state, and lets people read.
+//! The console is needed most during an outage, so a node without a quorum verifies the password
+//! against its local state and grants a read-only login.
 
 use std::sync::Arc;
 
@@ -20,17 +20,17 @@ use super::headers::{html, redirect, response};
 use super::request::{Call, VIA};
 use super::{Console, layout, pages, site};
 
-/// The largest form of the login, in bytes.
+/// The maximum size of the login form, in bytes.
 const FORM_MAX: usize = 8 * 1024;
 
-/// Leads whoever is not logged in to the login, and from there back.
+/// Redirects to the login page, which returns to the requested page afterwards.
 pub fn needed(service: &Service, request: &HttpRequest, client: &Client) -> HttpResponse {
     let is_link = request.method() == actix_web::http::Method::GET;
     if is_link && site::is_from_elsewhere(service, request) {
         return again();
     }
     if request.path().ends_with("/live") {
-        return response(StatusCode::NO_CONTENT).finish(); // this ends the updates of a page for good
+        return response(StatusCode::NO_CONTENT).finish(); // 204 stops `EventSource` from reconnecting
     }
     let had_login = Cookie::Login.of(request, client.is_secure).is_some();
     let query = request.query_string();
@@ -44,7 +44,8 @@ pub fn needed(service: &Service, request: &HttpRequest, client: &Client) -> Http
     redirect(&link("login", &[("to", &to), ("why", why)])).finish()
 }
 
-/// Loads the page once more. A link of another site brings no login, but a page of this one does.
+/// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
+/// does.
 fn again() -> HttpResponse {
     let page = "<!doctype html><meta http-equiv=refresh content=0><title>Hearth</title>";
     html(response(StatusCode::OK), page.to_owned())
@@ -91,7 +92,7 @@ fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) 
     html(response(status), layout::document("Log in", theme, body))
 }
 
-/// Takes name and password.
+/// Handles the login form.
 pub async fn enter(
     console: &Arc<Console>,
     request: &HttpRequest,
@@ -109,7 +110,7 @@ pub async fn enter(
         .of(request, client.is_secure)
         .unwrap_or_default();
     match console.log_in(&form, client).await {
-        // Always a new token, so that nobody can prepare one for somebody else.
+        // Always issue a new token, to prevent session fixation.
         Ok(token) => redirect(own_path(form.get("to")))
             .append_header((
                 header::SET_COOKIE,
@@ -129,7 +130,7 @@ pub async fn enter(
     }
 }
 
-/// After the login only a page of the console is shown, whatever the form says.
+/// Restricts the redirect after login to console pages, to prevent an open redirect.
 fn own_path(to: &str) -> &str {
     let name = to.split('?').next().unwrap_or_default();
     match pages::find(name) {
@@ -153,7 +154,7 @@ impl Console {
                     Fault::new(StatusCode::TOO_MANY_REQUESTS, text)
                 }
                 None => {
-                    let text = "This is not the name and password of somebody who may administer.";
+                    let text = "Wrong name or password, or this user is not an administrator.";
                     Fault::new(StatusCode::UNAUTHORIZED, text)
                 }
             });
@@ -181,7 +182,7 @@ impl Console {
     }
 }
 
-/// Ends the login everywhere.
+/// Logs out on all nodes.
 pub async fn leave(call: &Call, client: &Client) -> HttpResponse {
     call.console.end_alone(&call.viewer.token);
     call.console.moving.forget_login(&call.viewer.token);

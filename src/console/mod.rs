@@ -1,8 +1,8 @@
-//! The console: pages for administrators, at `/console/`.
+//! The web admin console, at `/console/`.
 //!
-//! The server writes plain HTML, so every page works without script. One function renders a value
-//! for the page and for its live update. The modules with a resource's name have its pages; the
-//! others are what all pages share.
+//! Pages are server-rendered HTML and work without JavaScript. The same function renders a value
+//! for the page and for its live update. Modules named after a resource hold its pages; the others
+//! are shared infrastructure.
 
 mod about;
 mod announce;

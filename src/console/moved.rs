@@ -1,4 +1,4 @@
-//! What a dump of another server has, and what became of it, for people to read.
+//! Renders the preview and the outcome of an import.
 
 use maud::{Markup, html};
 
@@ -7,7 +7,7 @@ use crate::import::{Lines, Report, Section};
 
 use super::words::{count, number};
 
-/// What would come over. What must be decided comes first.
+/// The preview of a dump. Items that need a decision come first.
 pub fn report(report: &Report) -> Markup {
     html! {
         @if let Some(section) = report.to_decide() { (table(&section)) }
@@ -21,12 +21,12 @@ fn table(section: &Section) -> Markup {
         h2 { (section.title) }
         @match &section.lines {
             Lines::Counts(counts) => div.scroll { table {
-                thead { tr { th.n { "How many" } th.rest { "What" } } }
+                thead { tr { th.n { "Count" } th.rest { "Item" } } }
                 tbody { @for (count, what) in counts { tr { td.n { (number(*count)) } td { (what) } } } }
             } },
             Lines::Notes { shown, more } => {
                 div.scroll { table {
-                    thead { tr { th { "What" } th { "Why" } } }
+                    thead { tr { th { "Item" } th { "Reason" } } }
                     tbody { @for (what, why) in shown { tr { td { b { (what) } } td { (why) } } } }
                 } }
                 @if *more > 0 { p.quiet { "And " (count(*more, "more reason", "more reasons")) ", which " code { "hearth import --check --json" } " shows." } }
@@ -35,12 +35,12 @@ fn table(section: &Section) -> Markup {
     }
 }
 
-/// What has come over.
+/// What was imported.
 pub fn outcome(done: &Done) -> Markup {
     let kinds = &done.kinds;
     let differing = kinds.iter().flat_map(|(kind, tally)| {
         let names = tally.differing.iter();
-        names.map(move |name| (kind, name, "is different here, and stays so"))
+        names.map(move |name| (kind, name, "already exists with different data, and was left unchanged"))
     });
     let refused = kinds.iter().flat_map(|(kind, tally)| {
         let reasons = tally.reasons.iter();
@@ -49,16 +49,16 @@ pub fn outcome(done: &Done) -> Markup {
     let odd: Vec<_> = refused.chain(differing).collect();
     html! {
         div.scroll { table {
-            thead { tr { th { "What" } @for (_, label) in Tally::default().counts() { th.n { (label) } } } }
+            thead { tr { th { "Type" } @for (_, label) in Tally::default().counts() { th.n { (label) } } } }
             tbody { @for (kind, tally) in kinds { tr {
                 td { b { (kind) } }
                 @for (count, _) in tally.counts() { td.n { (number(count)) } }
             } } }
         } }
         @if !odd.is_empty() {
-            h2 { "Look at these" }
+            h2 { "Needs review" }
             div.scroll { table {
-                thead { tr { th { "What" } th { "Name" } th { "Why" } } }
+                thead { tr { th { "Type" } th { "Name" } th { "Reason" } } }
                 tbody { @for (kind, name, why) in odd { tr { td { (kind) } td { b { (name) } } td { (why) } } } }
             } }
         }

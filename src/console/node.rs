@@ -1,4 +1,4 @@
-//! One node: its figures, its last warnings, and what operators do with it.
+//! The page of one node: status, background tasks, recent warnings and operator actions.
 
 use maud::{Markup, html};
 
@@ -29,10 +29,10 @@ pub async fn show(call: &Call) -> Result<Shown> {
         (actions(call, &overview, member))
         h2 { "Background tasks" }
         (call.block("workers", workers(member)))
-        h2 { "Last warnings" }
+        h2 { "Recent warnings" }
         @match warnings {
-            None => p.empty { "The node does not answer." },
-            Some(lines) if lines.is_empty() => p.empty { "It has warned of nothing since it started." },
+            None => p.empty { "The node does not respond." },
+            Some(lines) if lines.is_empty() => p.empty { "No warnings since the node started." },
             Some(lines) => pre { @for line in lines.iter().rev() { (readable(line)) "\n" } },
         }
     };
@@ -44,9 +44,9 @@ fn figures(call: &Call, member: &MemberStatus) -> Markup {
     let report = member.report.as_ref();
     html! {
         dl.facts {
-            div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none: it stands alone")) } }
-            div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "it is down" } } }
-            div { dt { "Place in seniority" } dd { (member.place.map_or_else(|| "–".into(), |place| place.to_string())) } }
+            div { dt { "Address" } dd.mono { (member.address.as_deref().unwrap_or("none (standalone)")) } }
+            div { dt { "Up since" } dd { @if let Some(up) = up { (time(up.joined)) } @else { "down" } } }
+            div { dt { "Seniority" } dd { (member.place.map_or_else(|| "–".into(), |place| place.to_string())) } }
             div { dt { "Sessions" } dd { (number(call.state.sessions.len_on(member.uuid) as u64)) } }
             @if let Some(own) = report {
                 div { dt { "Applied" } dd { "entry " (number(own.applied)) } }
@@ -54,7 +54,7 @@ fn figures(call: &Call, member: &MemberStatus) -> Markup {
                 div { dt { "Memory" } dd { (size(own.memory)) } }
                 div { dt { "Disk free" } dd { (size(own.disk[0])) " of " (size(own.disk[1])) } }
                 div { dt { "Version" } dd { (own.version) } }
-                @if let Some(end) = own.certificate_end { div { dt { "Certificate for clients ends" } dd { (day(end)) } } }
+                @if let Some(end) = own.certificate_end { div { dt { "TLS certificate expires" } dd { (day(end)) } } }
             }
             div { dt { "Id" } dd.mono { (member.id) } }
         }
@@ -91,15 +91,15 @@ fn actions(call: &Call, overview: &Overview, member: &MemberStatus) -> Markup {
     let is_drained = member.report.as_ref().is_some_and(|own| own.draining);
     html! {
         div.tools {
-            @if member.voter && !is_leader && member.report.is_some() { (call.act("node", "lead", &node, "Let it lead")) }
-            @if is_leader && overview.members.len() > 1 { (call.act("node", "hand-over", &node, "Let another node lead")) }
-            @if is_drained { (call.act("node", "undrain", &node, "Use it again")) } @else if member.report.is_some() { (call.act("node", "drain", &node, "Drain it before a restart")) }
-            @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove it from the cluster…" } }
+            @if member.voter && !is_leader && member.report.is_some() { (call.act("node", "lead", &node, "Make leader")) }
+            @if is_leader && overview.members.len() > 1 { (call.act("node", "hand-over", &node, "Transfer leadership")) }
+            @if is_drained { (call.act("node", "undrain", &node, "Undrain")) } @else if member.report.is_some() { (call.act("node", "drain", &node, "Drain for a restart")) }
+            @if overview.members.len() > 1 && call.may_send("node", "remove") { a.button.end href={ "node?id=" (id) "&do=remove" } { "Remove from the cluster…" } }
         }
     }
 }
 
-/// A line of the log for people: the log may be in JSON.
+/// Formats a log line for display, since the log may be JSON.
 fn readable(line: &str) -> String {
     let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(line) else {
         return line.to_owned();
@@ -129,7 +129,7 @@ fn removal(call: &Call, member: &MemberStatus) -> Shown {
     let (name, id) = (name(member), member.id.to_string());
     let main = html! {
         h1 { "Remove " (name) " from the cluster?" }
-        p { "It never comes back with its data: it would have to join as a new node. Its sessions end. The others need one voting node less for a majority." }
+        p { "The node cannot rejoin with its data, only as a new node. Its sessions are closed, and it no longer counts towards the quorum." }
         form.form method="post" action="node" {
             (call.hidden("remove"))
             input type="hidden" name="node" value=(id);
@@ -156,11 +156,11 @@ pub async fn act(call: &Call) -> Result<Done> {
     let done = match call.form.get("do") {
         "lead" => {
             service.transfer_leadership(&caller, node).await?;
-            Done::said(page, format!("{named} leads now."))
+            Done::said(page, format!("{named} is now the leader."))
         }
         "hand-over" => {
             let leader = service.transfer_leadership(&caller, None).await?;
-            Done::said(page, format!("Node {leader} leads now."))
+            Done::said(page, format!("Node {leader} is now the leader."))
         }
         "drain" => {
             service.drain_node(&caller, node, true).await?;
@@ -173,7 +173,7 @@ pub async fn act(call: &Call) -> Result<Done> {
         }
         "undrain" => {
             service.drain_node(&caller, node, false).await?;
-            Done::said(page, format!("{named} is used again."))
+            Done::said(page, format!("{named} is back in service."))
         }
         "remove" if call.form.get("typed").trim() != named => {
             return Err(Fault::wrong(format!(

@@ -1,4 +1,4 @@
-//! The first page: cluster health, current activity, and the latest changes.
+//! The home page: cluster health, current activity, and the latest changes.
 
 use maud::{Markup, html};
 
@@ -15,7 +15,7 @@ use super::verdict::health;
 use super::words::{number, time};
 use super::{audit, cluster};
 
-/// How many entries of the audit log are shown.
+/// The number of audit entries shown.
 const ENTRIES: usize = 5;
 
 pub async fn show(call: &Call) -> Result<Shown> {
@@ -28,14 +28,14 @@ pub async fn show(call: &Call) -> Result<Shown> {
             Some(overview) => (health(call, overview)),
             None => h1 { "Overview" },
         }
-        @if let Some(rights) = &call.viewer.who.rights { p { "You are an assistant: " (described(rights)) "." } }
+        @if let Some(rights) = &call.viewer.who.rights { p { "You are a delegated administrator: " (described(rights)) "." } }
         (figures(call))
         @if let Some(overview) = &overview {
-            h2 { "Nodes" a href="cluster#next" { "Which may I restart next?" } }
+            h2 { "Nodes" a href="cluster#next" { "Next node to restart" } }
             (cluster::table(call, overview))
         }
         @if call.may_read(Area::Audit) {
-            h2 { "Last done by administrators" a href="audit" { "All of the audit log" } }
+            h2 { "Recent changes" a href="audit" { "Full audit log" } }
             (last(call).await?)
         }
     };
@@ -63,13 +63,13 @@ fn figures(call: &Call) -> Markup {
         (
             Area::Sessions,
             "people",
-            "people online",
+            "users online",
             of(|sample| sample.people),
         ),
         (
             Area::Rooms,
             "rooms",
-            "rooms with people inside",
+            "occupied rooms",
             of(|sample| sample.rooms),
         ),
         (
@@ -102,8 +102,7 @@ fn figures(call: &Call) -> Markup {
     }
 }
 
-/// How fast a counter grows, in tenths for each second. The last value is that of the last 15 to 30
-/// seconds.
+/// A counter's rates, in tenths per second. The last value covers the last 15 to 30 seconds.
 fn rates(samples: &[Sample], now: &Sample, figure: fn(&Sample) -> u64) -> Vec<u64> {
     let rate = |from: &Sample, to: &Sample| {
         let millis = (to.at.0 - from.at.0).max(1000).unsigned_abs();
@@ -127,10 +126,10 @@ async fn last(call: &Call) -> Result<Markup> {
         "done",
         html! {
             @if entries.is_empty() {
-                p.empty { "Nothing yet. What administrators change is written here." }
+                p.empty { "Nothing yet. Changes made by administrators appear here." }
             } @else {
                 div.scroll { table {
-                    thead.unseen { tr { th { "Time" } th { "What" } th { "Where" } } }
+                    thead.unseen { tr { th { "Time" } th { "Action" } th { "Origin" } } }
                     tbody { @for entry in &entries {
                         tr {
                             td.quiet.time { (time(entry.at)) }

@@ -1,7 +1,7 @@
-//! Every page of the console, with what it shows and what can be done there.
+//! The table of all console pages, with their handlers and required permissions.
 //!
-//! Who may see a page does not depend on the text of its path. All of these need a login, an assistant
-//! also needs the scope in the table, and there is no other one.
+//! Authorization never depends on matching path patterns. Every page requires a login, a delegated
+//! administrator also needs the scope in the table, and no page exists outside it.
 
 use actix_web::HttpRequest;
 use actix_web::web::Payload;
@@ -21,11 +21,11 @@ use super::{
     node, overview, pubsub, quotas, room, rooms, sessions, settings, staff, user, users, webhooks,
 };
 
-/// A page below the frame that all have.
+/// A page's title and content, without the shared layout.
 pub struct Shown {
     pub title: String,
     pub main: Markup,
-    /// Another page that is shown instead.
+    /// A page to redirect to instead.
     pub instead: Option<String>,
 }
 
@@ -46,15 +46,15 @@ impl Shown {
     }
 }
 
-/// What became of a form.
+/// The outcome of a form submission.
 pub enum Done {
-    /// It acted. The page at `to` says so.
+    /// The action was executed. Redirects to `to`, which shows `text` as a flash message.
     Said {
         to: String,
         text: String,
         undo: Option<Undo>,
     },
-    /// It asks whether that is meant.
+    /// Shows a page directly, typically a confirmation prompt.
     Asks(Shown),
 }
 
@@ -85,7 +85,7 @@ impl Done {
     }
 }
 
-/// A form that takes an action back.
+/// A form that undoes an action.
 #[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Undo {
     pub label: String,
@@ -99,21 +99,21 @@ type Act = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<Done>>;
 type Take = for<'c> fn(&'c mut Call, &'c HttpRequest, Payload) -> LocalBoxFuture<'c, Result<Done>>;
 
 pub struct Page {
-    /// Its path below the console.
+    /// The path relative to the console.
     pub name: &'static str,
-    /// The page in the bar that it belongs to.
+    /// The navigation entry that the page belongs to.
     pub tab: &'static str,
-    /// What an assistant needs to see it.
+    /// The permission that a delegated administrator needs to see the page.
     pub needs: Need,
     show: Show,
     pub act: Option<Act>,
-    /// Takes the form that has a file.
+    /// Handles a form with a file upload.
     pub take: Option<Take>,
 }
 
 impl Page {
     /// # Errors
-    /// What the page is about is not there, or the viewer may not see it.
+    /// The page's subject does not exist, or the viewer may not see it.
     pub async fn show(&self, call: &Call) -> Result<Shown> {
         call.check(self.needs)?;
         (self.show)(call).await
@@ -137,7 +137,7 @@ macro_rules! page {
     (@take $take:path) => { Some(|call, request, payload| Box::pin($take(call, request, payload))) };
 }
 
-/// The pages in the bar.
+/// The entries of the navigation bar.
 pub const TABS: &[(&str, &str)] = &[
     ("", "Overview"),
     ("cluster", "Cluster"),

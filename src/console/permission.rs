@@ -1,6 +1,7 @@
-//! What an assistant sees of the console, and which of its forms he can send.
+//! Which pages a delegated administrator can see and which forms they can submit.
 //!
-//! The log refuses what he may not do. This leaves it out of the pages, so that nobody runs into it.
+//! Permissions are enforced when a command is applied. These checks also hide forbidden actions
+//! from the pages, so that users do not run into errors.
 
 use actix_web::http::StatusCode;
 use maud::{Markup, html};
@@ -12,12 +13,12 @@ use super::fields::link;
 use super::pages;
 use super::request::Call;
 
-/// What an assistant needs for a page or a form.
+/// The permission that a page or a form requires.
 #[derive(Clone, Copy, Debug)]
 pub enum Need {
     Nothing,
     Scope(Scope),
-    /// It is for administrators alone.
+    /// Only full administrators have access.
     Everything,
 }
 
@@ -31,8 +32,7 @@ pub const fn write(area: Area) -> Need {
     Need::Scope(Scope { area, writes })
 }
 
-/// What the form of a page needs for an action. It is the scope to change what the page is about,
-/// unless something else is said here.
+/// The permission that a form action requires. The default is the write scope of the page's area.
 fn need(page: &str, action: &str) -> Need {
     match (page, action) {
         ("user", "appoint" | "dismiss") => Need::Everything,
@@ -55,14 +55,14 @@ fn need(page: &str, action: &str) -> Need {
     }
 }
 
-/// A part of a page: its name, its title, and what an assistant must be able to read for it.
+/// A tab: its name, its title, and the area that the viewer must be able to read.
 pub type Tab = (&'static str, &'static str, Area);
 
 impl Call {
-    /// The parts of the page of one thing. The query names the one that is shown.
+    /// Renders the tabs of an object's page. The `tab` query parameter selects the current one.
     ///
     /// # Errors
-    /// 403 if the viewer may not see that.
+    /// 403 if the viewer may not see the selected tab.
     pub fn tabs(&self, page: &str, name: &str, tabs: &[Tab]) -> Result<Markup> {
         let now = self.query.get("tab");
         if let Some((.., area)) = tabs.iter().find(|(key, ..)| *key == now) {
@@ -97,13 +97,13 @@ impl Call {
         page.is_none_or(|page| self.has(page.needs))
     }
 
-    /// Whether the viewer can send this form.
+    /// Whether the viewer can submit this form.
     pub fn may_send(&self, page: &str, action: &str) -> bool {
         self.has(need(page, action))
     }
 
     /// # Errors
-    /// 503 while nothing can be changed, and 403 if the viewer cannot send this form.
+    /// 503 while the login is read-only, and 403 if the viewer cannot submit this form.
     pub fn check_form(&self, page: &str, action: &str) -> Result<()> {
         match self.viewer.reads_only {
             Some(why) => Err(Fault::new(StatusCode::SERVICE_UNAVAILABLE, why)),
@@ -112,7 +112,7 @@ impl Call {
     }
 
     /// # Errors
-    /// 403 if the viewer has not what is needed.
+    /// 403 if the viewer lacks the permission.
     pub fn check(&self, need: Need) -> Result<()> {
         let text = match need {
             _ if self.has(need) => return Ok(()),

@@ -1,4 +1,4 @@
-//! What is published: the nodes of a user or of the service, their items, and the payload of one.
+//! PubSub and PEP pages: the nodes of a user or of the service, their items, and an item's payload.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use super::words::{count, id, number, size, time};
 
 /// The tab on the page of a user.
 pub const TAB: &str = "published";
-/// How many owners of a node are named.
+/// The maximum number of owners listed for a node.
 const OWNERS_MAX: usize = 3;
 
 impl Row for (&Arc<str>, &Arc<Node>) {
@@ -67,11 +67,11 @@ impl Row for &Arc<Item> {
     }
 }
 
-/// Whose nodes they are, and the page that shows them.
+/// The host of the nodes, and the page that shows them.
 struct Place<'p> {
     host: Host,
     page: &'static str,
-    /// What every link and form to that page has.
+    /// The fields that every link and form to that page carries.
     fields: Vec<(&'p str, &'p str)>,
 }
 
@@ -101,7 +101,7 @@ impl<'p> Place<'p> {
         link(self.page, &self.with(more))
     }
 
-    /// The button that begins to remove a node, or an item of it.
+    /// The button that starts removing a node or one of its items.
     fn removal(&self, call: &Call, what: &[(&str, &str)], label: &str) -> Markup {
         let is_avatar = [AVATAR_DATA, AVATAR_METADATA]
             .iter()
@@ -116,7 +116,7 @@ impl<'p> Place<'p> {
     }
 }
 
-/// The page of the service.
+/// The page of the PubSub service.
 pub async fn show(call: &Call) -> Result<Shown> {
     let jid = service(call.service().domain());
     let title = jid.map_or_else(|| "Pubsub service".to_owned(), |jid| jid.to_string());
@@ -132,7 +132,7 @@ pub async fn act(call: &Call) -> Result<Done> {
     }
 }
 
-/// The same for a user.
+/// The PEP tab of a user's page.
 pub async fn of_user(call: &Call, name: &Localpart) -> Result<Markup> {
     content(call, &Place::of_user(name)).await
 }
@@ -141,7 +141,7 @@ pub async fn remove_of_user(call: &Call, name: &Localpart) -> Result<Done> {
     remove(call, &Place::of_user(name)).await
 }
 
-/// What the query asks for: all nodes, one with its items, or one item.
+/// Renders what the query selects: all nodes, one node with its items, or one item.
 async fn content(call: &Call, place: &Place<'_>) -> Result<Markup> {
     let (name, item) = (call.query.get("node"), call.query.get("item"));
     if name.is_empty() {
@@ -177,7 +177,7 @@ async fn nodes(call: &Call, place: &Place<'_>) -> Markup {
     html! {
         div.tools { (call.value("usage", format!("{all}, {}", size(usage.bytes)))) (listing.news()) }
         @if listing.rows.is_empty() {
-            p.empty { "Nothing is published here. Clients do that, such as bookmarks and avatars." }
+            p.empty { "Nothing is published here. Clients publish items such as bookmarks and avatars." }
         } @else {
             div.scroll { table {
                 thead { tr {
@@ -210,7 +210,7 @@ fn owners(node: &Node) -> String {
     owners.collect::<Vec<_>>().join(", ")
 }
 
-/// The newest first.
+/// Lists a node's items, newest first.
 async fn items(call: &Call, place: &Place<'_>, name: &str, node: &Node) -> Markup {
     let rows = |after: &str, _| {
         let last = after.parse().unwrap_or(u64::MAX);
@@ -243,7 +243,7 @@ async fn items(call: &Call, place: &Place<'_>, name: &str, node: &Node) -> Marku
     }
 }
 
-/// An item with its payload, which is shown as the text that it is.
+/// An item with its payload, which is shown as escaped text.
 async fn payload(call: &Call, place: &Place<'_>, name: &str, item: &Arc<Item>) -> Result<Markup> {
     let read = call.service().published(vec![Arc::clone(item)]).await?;
     let payload = read.first().map_or("", |(_, payload)| payload.as_ref());
@@ -282,7 +282,7 @@ fn sure(call: &Call, place: &Place<'_>, name: &str, item: Option<&str>) -> Done 
         Some(item) => (format!("Remove the item {item}"), ""),
         None => (
             format!("Remove the node {name}"),
-            "All its items go with it. ",
+            "All its items are deleted too. ",
         ),
     };
     let item = item.map(|item| ("item", item));

@@ -1,23 +1,23 @@
-//! Asks whether something is meant that cannot be undone.
+//! The confirmation page for actions that cannot be undone.
 
 use maud::{Markup, html};
 
 use super::pages::{Done, Shown};
 use super::request::Call;
 
-/// The field of a form that was sent after the question.
+/// The field that marks a form as confirmed.
 const SURE: &str = "sure";
 
 pub struct Question<'q> {
-    /// What would be done: `Remove the file tea.jpg`.
+    /// The action to confirm: `Remove the file tea.jpg`.
     pub what: String,
-    /// What comes of that.
+    /// Its consequences.
     pub about: Markup,
     /// The page and the action of the form.
     pub form: (&'q str, &'q str),
     pub fields: Vec<(&'q str, &'q str)>,
     pub button: &'q str,
-    /// Where those go who did not mean it.
+    /// The target of the Cancel link.
     pub back: String,
 }
 
@@ -40,7 +40,7 @@ impl Question<'_> {
 }
 
 impl Call {
-    /// Whether the question was answered.
+    /// Whether the submitted form is confirmed.
     pub fn is_sure(&self) -> bool {
         self.form.has(SURE)
     }

@@ -1,4 +1,4 @@
-//! A request for a page, by an administrator or assistant who is logged in.
+//! The context of a console request by a logged-in administrator or delegated administrator.
 
 use std::cell::{Cell, RefCell};
 use std::net::IpAddr;
@@ -20,10 +20,10 @@ use super::shared::Console;
 
 /// The name of the console in the audit log.
 pub const VIA: &str = "admin console";
-/// What the token of a form is signed for.
+/// The purpose string for signing the CSRF token.
 pub const FORM: &str = "form";
 
-/// Who looks at the page.
+/// The logged-in user.
 #[derive(Clone, Debug)]
 pub struct Viewer {
     pub who: Operator,
@@ -31,18 +31,18 @@ pub struct Viewer {
     pub token: String,
     pub ends: Timestamp,
     pub address: IpAddr,
-    /// Whether the use of the login should be noted.
+    /// Whether the login's last-use time is due for an update.
     pub is_due: bool,
     /// `light`, `dark`, or empty for the system's choice.
     pub theme: String,
-    /// Why nothing can be changed, if that is so.
+    /// Why the login is read-only, if it is.
     pub reads_only: Option<&'static str>,
 }
 
-/// The parts of a page that change while somebody looks.
+/// The parts of a page that receive live updates.
 #[derive(Clone, Debug, Default)]
 pub struct Live {
-    /// Ids and contents.
+    /// Element ids and their HTML.
     pub values: Vec<(String, String)>,
     pub rows: Vec<String>,
 }
@@ -52,14 +52,15 @@ pub struct Call {
     pub state: Arc<State>,
     pub viewer: Viewer,
     pub query: Fields,
-    /// What was sent with a form. If that failed, the page shows it again.
+    /// The submitted form. After a failure, the page is filled with these values again.
     pub form: Fields,
     pub live: RefCell<Live>,
-    /// Whether the page is rendered for its updates.
+    /// Whether the page is being rendered for a live update.
     pub is_update: bool,
-    /// Whether it has a list that goes on on another page.
+    /// Whether the page has a list with a next page.
     pub goes_on: Cell<bool>,
-    /// Whether an answer is missing, so that the same form must not act twice.
+    /// Whether the form's outcome is unknown, so that a resubmission must reuse its idempotency
+    /// key.
     pub is_uncertain: Cell<bool>,
 }
 
@@ -68,7 +69,8 @@ impl Call {
         &self.console.service
     }
 
-    /// Who acts. Whoever sends the same form again acts once.
+    /// The caller, with an idempotency key derived from the form's id, so that a resubmission acts
+    /// once.
     pub fn caller(&self) -> Caller {
         let digest = |text: &str| {
             let hash: [u8; 32] = Sha256::digest(text).into();
@@ -87,7 +89,7 @@ impl Call {
         }
     }
 
-    /// Whether the same form was sent before and has acted.
+    /// Whether this form was already submitted and applied.
     pub fn has_acted(&self) -> bool {
         let key = self.caller().key;
         let outcome = key.and_then(|key| {
@@ -97,7 +99,7 @@ impl Call {
         matches!(outcome, Some(Ok(_)))
     }
 
-    /// What every form must have: proof that it comes from this page, and an id.
+    /// The hidden fields of every form: the CSRF token, the idempotency id and the action.
     pub fn hidden(&self, action: &str) -> Markup {
         let id = match self.is_uncertain.get() {
             true => self.form.get("id").to_owned(),
@@ -112,13 +114,13 @@ impl Call {
         }
     }
 
-    /// A button that sends its form. It is off while nothing can be changed.
+    /// A submit button, disabled while the login is read-only.
     pub fn button(&self, class: &str, label: &str) -> Markup {
         let why = self.viewer.reads_only;
         html! { button class=(class) disabled[why.is_some()] title=[why] { (label) } }
     }
 
-    /// A form that this viewer can send. For others there is none.
+    /// Renders a form, or nothing if the viewer may not submit it.
     pub fn form(&self, class: &str, to: &str, action: &str, content: impl maud::Render) -> Markup {
         html! {
             @if self.may_send(to, action) {
@@ -127,7 +129,7 @@ impl Call {
         }
     }
 
-    /// A form that is one button.
+    /// A form that consists of one button.
     pub fn act(&self, to: &str, action: &str, fields: &[(&str, &str)], label: &str) -> Markup {
         let content = html! {
             @for (name, value) in fields { input type="hidden" name=(name) value=(value); }
@@ -136,24 +138,24 @@ impl Call {
         self.form("act", to, action, content)
     }
 
-    /// What a field of a form shows: what was sent, if that failed, or else the stored value.
+    /// A field's value: the submitted one after a failed submission, otherwise the stored one.
     pub fn filled<'s>(&'s self, name: &str, stored: &'s str) -> &'s str {
         self.form.find(name).unwrap_or(stored)
     }
 
-    /// A value that is kept up to date while somebody looks.
+    /// A `<span>` that receives live updates.
     pub fn value(&self, id: &str, value: impl maud::Render) -> Markup {
         let content = self.keep(id, value);
         html! { span id=(id) { (content) } }
     }
 
-    /// The same as a cell of a table.
+    /// A table cell that receives live updates.
     pub fn cell(&self, id: &str, class: &str, value: impl maud::Render) -> Markup {
         let content = self.keep(id, value);
         html! { td id=(id) class=[Some(class).filter(|class| !class.is_empty())] { (content) } }
     }
 
-    /// The same as a block.
+    /// A `<div>` that receives live updates.
     pub fn block(&self, id: &str, value: impl maud::Render) -> Markup {
         let content = self.keep(id, value);
         html! { div id=(id) { (content) } }
@@ -166,7 +168,7 @@ impl Call {
         content
     }
 
-    /// The id of a row. Rows that come or go while somebody looks are announced.
+    /// Registers a row id, so that live updates can report added and removed rows.
     pub fn row(&self, id: impl Into<String>) -> String {
         let id = id.into();
         self.live.borrow_mut().rows.push(id.clone());

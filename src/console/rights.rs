@@ -1,4 +1,4 @@
-//! What people can do who are no administrators: assistants, and who has an API key.
+//! Permission forms for delegated administrators and API keys, and the permissions tab of a user.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,24 +22,25 @@ use super::words::day;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// What the areas are called in the console.
+/// The console's labels for the scope areas.
 const AREAS: [(Area, &str); Area::ALL.len()] = [
     (Area::Users, "Users"),
     (Area::Groups, "Groups"),
-    (Area::Rosters, "Contacts of users"),
+    (Area::Rosters, "Rosters"),
     (Area::Rooms, "Rooms"),
-    (Area::PubSub, "What users publish, such as bookmarks"),
+    (Area::PubSub, "PubSub and PEP data, such as bookmarks"),
     (Area::Sessions, "Sessions"),
     (Area::Messages, "Messages and announcements"),
     (Area::Properties, "Settings"),
     (Area::Audit, "Audit log"),
     (Area::Cluster, "Cluster"),
-    (Area::Keys, "API keys and assistants"),
-    (Area::Backup, "Backups, which have every secret"),
-    (Area::Privacy, "All data of a person"),
+    (Area::Keys, "API keys and permissions"),
+    (Area::Backup, "Backups, which contain all secrets"),
+    (Area::Privacy, "Personal data (export and erasure)"),
 ];
 
-/// Whether the viewer can change this account. Nobody changes that of somebody who can do more.
+/// Whether the viewer can change this account. Nobody can change an account that has permissions
+/// they lack.
 pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
     let covers = |own: &Arc<Rights>| {
         let theirs = user.rights.as_deref();
@@ -49,7 +50,7 @@ pub fn may_change(call: &Call, name: &Localpart, user: &User) -> bool {
     call.viewer.who.rights.as_ref().is_none_or(covers)
 }
 
-/// The part of the page of a user about his rights.
+/// The permissions tab of a user's page.
 pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
     let about = [("name", name.as_str()), ("tab", "rights")];
     let entrust = html! {
@@ -64,27 +65,27 @@ pub fn of_user(call: &Call, name: &Localpart, user: &User) -> Markup {
             @if let Some(group) = call.state.properties.admin_group_of(&call.service().jid(name)) {
                 p { "To revoke that, remove " (name) " from the group " (call.anchor(&link("group", &[("name", group)]), group)) "." }
             } @else {
-                (call.act("user", "dismiss", &about, "No administrator any more"))
+                (call.act("user", "dismiss", &about, "Revoke administrator access"))
             }
         } @else {
             @match &user.rights {
-                Some(rights) => p { (name) " is an assistant: " (described(rights)) "." },
-                None => p { (name) " cannot administer anything." },
+                Some(rights) => p { (name) " is a delegated administrator: " (described(rights)) "." },
+                None => p { (name) " has no administrative permissions." },
             }
             div.tools {
                 (call.act("user", "appoint", &about, "Make administrator"))
-                @if user.rights.is_some() && may_change(call, name, user) { (call.act("user", "release", &about, "No assistant any more")) }
+                @if user.rights.is_some() && may_change(call, name, user) { (call.act("user", "release", &about, "Revoke permissions")) }
             }
             @if may_change(call, name, user) && call.may_send("user", "entrust") {
-                h2 { "Assistant" }
-                p { "An assistant logs in to this console and to the API with name and password, and can do only what is chosen here." }
+                h2 { "Delegated administrator" }
+                p { "A delegated administrator logs in to this console and the API with their own password, and has only the permissions selected here." }
                 (call.form("form", "user", "entrust", entrust))
             }
         }
     }
 }
 
-/// All that somebody can do, and until when.
+/// Describes the scopes and their expiry.
 pub fn described(rights: &Rights) -> String {
     let scopes = rights.scopes.iter().map(Scope::to_string);
     let scopes = scopes.collect::<Vec<_>>().join(", ");
@@ -95,18 +96,18 @@ pub fn described(rights: &Rights) -> String {
     )
 }
 
-/// The last whole day of rights that end at this time.
+/// The last full day of permissions that expire at `end`.
 pub fn last_day(end: Timestamp) -> String {
     day(end.earlier(Duration::from_millis(1)))
 }
 
-/// The same, as forms have it: `2027-02-28`.
+/// That day as the value of a date input: `2027-02-28`.
 fn date(end: Timestamp) -> String {
     let last = end.earlier(Duration::from_millis(1)).to_stamp();
     last.split('T').next().unwrap_or_default().to_owned()
 }
 
-/// The fields of a form that gives rights. Nobody is offered more than the viewer has.
+/// The fields of a form that grants permissions. Only scopes that the viewer has are offered.
 pub fn fields(call: &Call, now: &Rights) -> Markup {
     let sent: Vec<&str> = call.form.all("scope").collect();
     let is_chosen = |scope: Scope| match sent.is_empty() {
@@ -124,33 +125,33 @@ pub fn fields(call: &Call, now: &Rights) -> Markup {
     };
     html! {
         fieldset.rights {
-            legend { "What is allowed" }
+            legend { "Permissions" }
             @for (area, label) in AREAS.iter().filter(|(area, _)| call.may_read(*area)) {
                 @let id = format!("scope-{area:?}");
                 div {
                     label for=(id) { (label) }
                     select id=(id) name="scope" {
-                        option value="" { "nothing" }
+                        option value="" { "no access" }
                         (choice(*area, false, "read"))
-                        @if area.is_writable() { (choice(*area, true, "read and change")) }
+                        @if area.is_writable() { (choice(*area, true, "read and write")) }
                     }
                 }
             }
         }
-        label for="ends" { "Last day" }
+        label for="ends" { "Valid through" }
         input id="ends" name="ends" type="date" value=(call.filled("ends", &ends)) aria-describedby="ends-hint";
-        p.hint id="ends-hint" { "Leave it empty if there is no end. Days are in UTC." }
-        label for="addresses" { "From these addresses" }
+        p.hint id="ends-hint" { "Leave it empty for no expiry. Dates are in UTC." }
+        label for="addresses" { "Allowed IP addresses" }
         input id="addresses" name="addresses" value=(call.filled("addresses", &now.addresses)) autocomplete="off" spellcheck="false" aria-describedby="addresses-hint";
-        p.hint id="addresses-hint" { "Such as 10.0.0.0/8. Leave it empty for all." }
+        p.hint id="addresses-hint" { "For example 10.0.0.0/8. Leave it empty to allow all." }
     }
 }
 
-/// The rights that a form gives.
+/// Parses the permissions of a submitted form.
 pub fn filled(call: &Call) -> Result<Rights> {
     let scope = |text: &str| {
         let scope = text.parse::<Scope>();
-        scope.map_err(|()| Fault::wrong(format!("“{text}” is no scope.")))
+        scope.map_err(|()| Fault::wrong(format!("“{text}” is not a valid scope.")))
     };
     let scopes = call.form.all("scope").filter(|text| !text.is_empty());
     let scopes = scopes.map(scope).collect::<Result<_>>()?;
@@ -158,7 +159,7 @@ pub fn filled(call: &Call) -> Result<Rights> {
         "" => None,
         text => {
             let begin = DateTime::parse_from_rfc3339(&format!("{text}T00:00:00Z"));
-            let wrong = |_| Fault::wrong(format!("“{text}” is no day, such as 2027-02-28."));
+            let wrong = |_| Fault::wrong(format!("“{text}” is not a date of the form 2027-02-28."));
             let begin = begin.map_err(wrong)?.timestamp_millis();
             Some(Timestamp(begin).later(DAY))
         }
@@ -171,7 +172,7 @@ pub fn filled(call: &Call) -> Result<Rights> {
     })
 }
 
-/// Gives a user rights, or takes them.
+/// Grants or revokes a user's permissions.
 pub async fn act(call: &Call, name: &Localpart) -> Result<Done> {
     let about = [("name", name.as_str()), ("tab", "rights")];
     let (page, service, caller) = (link("user", &about), call.service(), call.caller());
@@ -182,22 +183,22 @@ pub async fn act(call: &Call, name: &Localpart) -> Result<Done> {
             Ok(Done::said(page, text).or_undo("Undo", "user", "dismiss", &about))
         }
         "dismiss" => {
-            not_yourself(call, name, "take the rights from")?;
+            not_yourself(call, name, "revoke the permissions of")?;
             service.appoint(&caller, name, false).await?;
-            let text = format!("{name} is no administrator any more.");
+            let text = format!("{name} is no longer an administrator.");
             Ok(Done::said(page, text).or_undo("Undo", "user", "appoint", &about))
         }
         "release" => {
-            not_yourself(call, name, "take the rights from")?;
+            not_yourself(call, name, "revoke the permissions of")?;
             service.entrust(&caller, name, None).await?;
             Ok(Done::said(
                 page,
-                format!("{name} is no assistant any more."),
+                format!("{name} is no longer a delegated administrator."),
             ))
         }
         _ => {
             let rights = filled(call)?;
-            let text = format!("{name} is an assistant: {}.", described(&rights));
+            let text = format!("{name} is a delegated administrator: {}.", described(&rights));
             service.entrust(&caller, name, Some(rights)).await?;
             Ok(Done::said(page, text))
         }

@@ -1,4 +1,4 @@
-//! One chat room: who is inside, its settings, its affiliations and what was said last.
+//! The page of one room: occupants, settings, affiliations and recent messages.
 
 use std::sync::Arc;
 
@@ -21,22 +21,22 @@ use super::words::{count, number, time};
 use super::{audit, changed, rooms};
 
 const TABS: &[Tab] = &[
-    ("", "Inside", Area::Rooms),
+    ("", "Occupants", Area::Rooms),
     ("settings", "Settings", Area::Rooms),
     ("people", "Affiliations", Area::Rooms),
-    ("words", "Last words", Area::Messages),
+    ("words", "Recent messages", Area::Messages),
     ("history", "History", Area::Audit),
 ];
 
-/// The name of a field, its label, and the setting.
+/// A boolean setting: its form field, its label, and an accessor.
 type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
 
-/// The settings that are on or off.
+/// The boolean settings.
 const SWITCHES: [Switch; 10] = [
     ("persistent", "Stays when the last occupant leaves", |s| {
         &mut s.persistent
     }),
-    ("public", "Is listed for everybody", |s| &mut s.public),
+    ("public", "Is listed publicly", |s| &mut s.public),
     ("members_only", "Only members may enter", |s| {
         &mut s.members_only
     }),
@@ -53,7 +53,7 @@ const SWITCHES: [Switch; 10] = [
     ("nick", "Occupants may change their nicknames", |s| {
         &mut s.can_change_nickname
     }),
-    ("jid", "Everybody sees the addresses of the others", |s| {
+    ("jid", "Real JIDs are visible to all occupants", |s| {
         &mut s.can_anyone_discover_jid
     }),
     ("register", "Users may register", |s| {
@@ -113,15 +113,15 @@ fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
     let table = html! {
         div.scroll { table {
             thead { tr {
-                @if may_change { th.tick-cell { span.unseen { "Choose" } } }
+                @if may_change { th.tick-cell { span.unseen { "Select" } } }
                 th { "Nickname" } th { "User" } th { "Role" } th.less { "Affiliation" } th.less { "Node" }
             } }
             tbody { @for one in &occupants { (occupant(call, one, may_change)) } }
         } }
     };
     html! {
-        p { (call.value("inside", count(occupants.len(), "person is inside", "people are inside"))) " " button type="button" id="news" hidden data-spare="0" {} }
-        @if occupants.is_empty() { p.empty { "Nobody is inside." } } @else if !may_change {
+        p { (call.value("inside", count(occupants.len(), "occupant", "occupants"))) " " button type="button" id="news" hidden data-spare="0" {} }
+        @if occupants.is_empty() { p.empty { "The room is empty." } } @else if !may_change {
             (table)
         } @else {
             form method="post" action="room" {
@@ -131,7 +131,7 @@ fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
                 div.tools {
                     label for="reason" { "Reason" }
                     input id="reason" type="text" name="reason" maxlength="1000" autocomplete="off";
-                    @for (value, label) in [("", "Remove"), ("visitor", "Take voice"), ("participant", "Give voice"), ("moderator", "Make moderator")] {
+                    @for (value, label) in [("", "Kick"), ("visitor", "Revoke voice"), ("participant", "Grant voice"), ("moderator", "Make moderator")] {
                         button name="role" value=(value) disabled[call.viewer.reads_only.is_some()] { (label) }
                     }
                 }
@@ -140,7 +140,7 @@ fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
         (call.form("tools", "room", "invite", html! {
             input type="hidden" name="name" value=(jid);
             input type="text" name="who" value=(call.filled("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
-            input type="text" name="why" value=(call.filled("why", "")) aria-label="Words to go with it" placeholder="Words to go with it" maxlength="1000" autocomplete="off";
+            input type="text" name="why" value=(call.filled("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
             (call.button("", "Invite"))
         }))
         div.tools {
@@ -155,7 +155,7 @@ fn occupant(call: &Call, one: &Occupant, tick: bool) -> Markup {
     let id = |what: &str| format!("{what}{}", one.serial);
     html! {
         tr id=(call.row(id("o"))) {
-            @if tick { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Choose " (one.nick.as_str()) }; } }
+            @if tick { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
             (call.cell(&id("n"), "", one.nick.as_str()))
             td { (call.anchor(&link("user", &[("name", user)]), user)) }
             (call.cell(&id("r"), "", one.role.as_str()))
@@ -181,13 +181,13 @@ fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
             input id="title" name="title" value=(call.filled("title", now.natural_name.as_deref().unwrap_or_default())) maxlength="1000" autocomplete="off";
             label for="description" { "Description" }
             textarea id="description" name="description" rows="3" maxlength="4000" { (call.filled("description", now.description.as_deref().unwrap_or_default())) }
-            label for="most" { "Most occupants" }
+            label for="most" { "Maximum occupants" }
             input id="most" name="most" type="number" min="0" value=(call.filled("most", &now.max_users.to_string())) aria-describedby="most-hint";
             p.hint id="most-hint" { "0 means that there is no limit." }
             label for="password" { "Password" }
             input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
             p.hint id="password-hint" { "Leave it empty to keep the old one." }
-            @if now.needed_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "No password any more" } }
+            @if now.needed_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
             @for (key, label, of) in SWITCHES {
                 @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(now)) };
                 label.tick { input type="checkbox" name=(key) checked[is_on]; (label) }
@@ -233,9 +233,9 @@ fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
 
 fn words(room: &Room) -> Markup {
     html! {
-        @if room.history.is_empty() { p.empty { "Nobody has said anything yet." } } @else {
+        @if room.history.is_empty() { p.empty { "No messages yet." } } @else {
             div.scroll { table {
-                thead { tr { th { "Time" } th { "Who" } th { "What" } } }
+                thead { tr { th { "Time" } th { "Nickname" } th { "Message" } } }
                 tbody { @for message in room.history.iter().rev() {
                     tr { td.time { (time(message.at)) } td { b { (message.nick.as_str()) } } td { (message.body) } }
                 } }
@@ -248,18 +248,18 @@ fn destruction(call: &Call, jid: &BareJid, room: &Room) -> Shown {
     let name = jid.node().unwrap_or_default();
     let main = html! {
         h1 { "Destroy " (name) "?" }
-        p { "This cannot be undone. With the room go:" }
+        p { "This cannot be undone. Destroying the room removes:" }
         ul {
-            li { "people inside, who have to leave: " b { (number(room.iter().count() as u64)) } }
+            li { "occupants: " b { (number(room.iter().count() as u64)) } }
             li { "affiliations: " b { (number(room.affiliations.len() as u64)) } }
-            li { "its history, which newcomers get: " b { (count(room.history.len(), "message", "messages")) } }
+            li { "its discussion history: " b { (count(room.history.len(), "message", "messages")) } }
         }
         form.form method="post" action="room" {
             (call.hidden("destroy"))
             input type="hidden" name="name" value=(jid);
-            label for="reason" { "Reason, for those inside" }
+            label for="reason" { "Reason, shown to occupants" }
             input id="reason" name="reason" value=(call.filled("reason", "")) autofocus maxlength="1000" autocomplete="off";
-            label for="other" { "Another room to go to" }
+            label for="other" { "Alternate room" }
             input id="other" name="other" value=(call.filled("other", "")) placeholder={ "name@" (jid.domain()) } autocomplete="off" autocapitalize="none";
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autocomplete="off" autocapitalize="none" spellcheck="false";
@@ -359,11 +359,11 @@ async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Don
         .filter_map(|nick| Resource::parse(nick).ok());
     let nicks: Vec<Resource> = nicks.collect();
     if nicks.is_empty() {
-        return Err(Fault::wrong("Nobody is ticked."));
+        return Err(Fault::wrong("No occupants are selected."));
     }
     let role = Role::from_name(call.form.get("role"));
     let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
-    let who = count(nicks.len(), "person", "people");
+    let who = count(nicks.len(), "occupant", "occupants");
     call.service()
         .set_roles(&call.caller(), room, nicks, role, reason.map(Into::into))
         .await?;
@@ -374,7 +374,7 @@ async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Don
     Ok(Done::said(page, text))
 }
 
-/// The settings for people, one a line.
+/// The settings in readable form, one per line.
 fn described(settings: &Settings) -> String {
     let values = settings.values();
     let lines = values

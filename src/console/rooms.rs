@@ -1,4 +1,4 @@
-//! Chat rooms: the list, and new ones.
+//! The room list and the form for a new room.
 
 use std::sync::Arc;
 
@@ -62,7 +62,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let asked = call.query.get("service");
     let chosen = services.iter().find(|domain| domain.as_str() == asked);
     let Some(service) = chosen.or(services.first()) else {
-        let main = html! { h1 { "Rooms" } p.empty { "There is no chat service. The first room of the API creates one." } };
+        let main = html! { h1 { "Rooms" } p.empty { "There is no chat service. Creating a room through the API creates one." } };
         return Ok(Shown::new("Rooms", main));
     };
     let find = call.query.get("find");
@@ -78,7 +78,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 {
             (call.value("count", count(call.state.rooms.len(), "room", "rooms"))) " "
-            small { (call.value("occupied", format!("{} with people inside", number(call.state.rooms.occupied() as u64)))) }
+            small { (call.value("occupied", format!("{} occupied", number(call.state.rooms.occupied() as u64)))) }
         }
         @if services.len() > 1 {
             ul.tabs { @for domain in &services {
@@ -92,7 +92,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             @if call.may_open("pubsub") { a.button href="pubsub" { "Pubsub service" } }
         }
         @if listing.rows.is_empty() {
-            p.empty { @if find.is_empty() { "There are no rooms here. Clients create one by entering it." } @else { "No room fits “" (find) "”." } }
+            p.empty { @if find.is_empty() { "There are no rooms here. Clients create one by joining it." } @else { "No room matches “" (find) "”." } }
         } @else {
             (table(call, service, &listing))
         }
@@ -105,8 +105,8 @@ fn table(call: &Call, service: &Domain, rooms: &Listing<(&Localpart, &Arc<Room>)
     html! {
         div.scroll { table {
             thead { tr {
-                (rooms.column(call, "", "roomName", "Room")) (rooms.column(call, "n", "-occupants", "Inside"))
-                (rooms.column(call, "less", "naturalName", "Title")) th.less { "Rights" } (rooms.column(call, "n", "-lastMessage", "Last word"))
+                (rooms.column(call, "", "roomName", "Room")) (rooms.column(call, "n", "-occupants", "Occupants"))
+                (rooms.column(call, "less", "naturalName", "Title")) th.less { "Access" } (rooms.column(call, "n", "-lastMessage", "Last message"))
             } }
             tbody { @for (name, room) in &rooms.rows { (row(call, service, name, room)) } }
         } }
@@ -131,7 +131,7 @@ fn row(call: &Call, service: &Domain, name: &Localpart, room: &Room) -> Markup {
     }
 }
 
-/// What is special about who may enter and speak.
+/// Tags for the room's notable settings, such as members-only or moderated.
 pub fn rights(room: &Room) -> Markup {
     let settings = &room.settings;
     let tags = [
@@ -146,7 +146,7 @@ pub fn rights(room: &Room) -> Markup {
 }
 
 pub async fn new(call: &Call) -> Result<Shown> {
-    // Who opens the page by its address names no service.
+    // A URL that was typed in directly may name no service.
     let first = call.state.services.iter().next();
     let first = first.map_or("", |(domain, _)| domain.as_str());
     let asked = call.query.get("service");
@@ -173,11 +173,11 @@ pub async fn new(call: &Call) -> Result<Shown> {
 pub async fn create(call: &Call) -> Result<Done> {
     let (name, service) = (call.form.get("name"), call.form.get("service"));
     let room = Localpart::parse(name)
-        .map_err(|_| Fault::wrong(format!("“{name}” cannot be the name of a room.")))?;
+        .map_err(|_| Fault::wrong(format!("“{name}” is not a valid room name.")))?;
     let service_domain =
         Domain::parse(service).map_err(|_| Fault::missing("chat service", service))?;
     if call.state.rooms.get(&service_domain, &room).is_some() && !call.has_acted() {
-        return Err(Fault::wrong(format!("There is a room {room} already.")));
+        return Err(Fault::wrong(format!("The room {room} already exists.")));
     }
     let title = Some(call.form.get("title")).filter(|title| !title.trim().is_empty());
     let form = Form {
@@ -211,6 +211,6 @@ pub async fn create(call: &Call) -> Result<Done> {
     let to = link("room", &[("name", address.jid().as_str())]);
     Ok(Done::said(
         to,
-        format!("The room {} is open.", address.room),
+        format!("The room {} was created.", address.room),
     ))
 }

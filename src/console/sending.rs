@@ -1,4 +1,4 @@
-//! Shows pages, and takes the forms that are on them.
+//! Renders pages and processes form submissions.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ use super::{Console, site};
 use crate::actions::pages::Cursor;
 use crate::state::State;
 
-/// What the message for the next page is signed for.
+/// The purpose string for signing the flash message.
 const SAID: &str = "said";
-/// The longest such message, in bytes: browsers keep no larger cookies.
+/// The maximum size of a flash message, in bytes, so that it fits in a cookie.
 const SAID_MAX: usize = 3000;
 
 impl Call {
@@ -57,13 +57,13 @@ impl Call {
     }
 }
 
-/// What the cluster knows, or what this node knows if it is cut off.
+/// The result of a linearizable read, or this node's local state if it has no quorum.
 async fn newest(console: &Console) -> Arc<State> {
     let state = console.service.read().await;
     state.unwrap_or_else(|_| console.service.local())
 }
 
-/// Shows a page.
+/// Responds to a GET request for a page.
 pub async fn show(call: Call, page: &Page, request: &HttpRequest, client: &Client) -> HttpResponse {
     let said = Cookie::Said.of(request, client.is_secure);
     let message = said.as_deref().and_then(|said| read(&call, said));
@@ -94,7 +94,7 @@ pub async fn show(call: Call, page: &Page, request: &HttpRequest, client: &Clien
     )
 }
 
-/// Renders a page. All pages of a list show the same moment.
+/// Renders a page. All pages of a paginated list are read from the same pinned snapshot.
 async fn moment(mut call: Call, page: &Page) -> (Call, Result<Shown, Fault>) {
     let cursor = Cursor::read(call.query.get("after"));
     let kept = cursor.and_then(|cursor| call.service().snapshot_of(&cursor));
@@ -123,7 +123,7 @@ fn sorry(fault: &Fault) -> Shown {
     Shown::new(title, maud::html! { h1 { (fault.text) } })
 }
 
-/// Reads a form. One that comes from elsewhere is refused, and noted.
+/// Reads a form and checks its origin and CSRF token. A failed check is rejected and audited.
 pub async fn received(
     call: Call,
     request: &HttpRequest,
@@ -138,18 +138,17 @@ pub async fn received(
         return Ok(Call { form, ..call });
     }
     let name = call.viewer.who.name.to_string();
-    tracing::warn!(name, address = %call.viewer.address, "refused a form of another site");
-    // The audit log names it like a failed login. If the cluster does not answer, the line above
-    // has to do.
+    tracing::warn!(name, address = %call.viewer.address, "rejected a form that failed the CSRF check");
+    // Audited as a failed login. If the cluster is unavailable, only the warning above remains.
     let _ = call
         .service()
         .note_failed_login(&name, call.viewer.address, VIA, 0)
         .await;
-    let text = "Nothing was changed: this form does not come from this site, or from an older login. Go back, reload the page and try again.";
+    let text = "Nothing was changed: this form comes from another site or from an earlier login. Go back, reload the page and try again.";
     Err(problem(StatusCode::FORBIDDEN, text))
 }
 
-/// Takes a form with a file.
+/// Handles a form with a file upload.
 pub async fn take(
     mut call: Call,
     page: &Page,
@@ -164,7 +163,7 @@ pub async fn take(
     answer(call, page, done, client).await
 }
 
-/// Does what a form asks for.
+/// Executes a form's action.
 pub async fn act(call: Call, page: &Page, client: &Client) -> HttpResponse {
     let done = match (page.act, call.check_form(page.name, call.form.get("do"))) {
         (_, Err(fault)) => Err(fault),
@@ -174,7 +173,7 @@ pub async fn act(call: Call, page: &Page, client: &Client) -> HttpResponse {
     answer(call, page, done, client).await
 }
 
-/// Leads on from a form. If it failed, the page is shown again with what was filled in.
+/// Redirects after a form submission. On failure, renders the page again with the submitted values.
 async fn answer(
     call: Call,
     page: &Page,
@@ -196,7 +195,8 @@ async fn answer(
         Err(fault) => fault,
     };
     call.is_uncertain.set(fault.is_uncertain);
-    // The form says which thing its page is about. Somebody else may have changed it meanwhile.
+    // The form's fields identify the page's subject. Read the state again, since it may have
+    // changed.
     let call = Call {
         state: newest(&call.console).await,
         query: call.form.clone(),

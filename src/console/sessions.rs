@@ -1,4 +1,4 @@
-//! Who is connected, to which node, and with what.
+//! The list of client sessions, and closing them.
 
 use std::sync::Arc;
 
@@ -69,7 +69,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
     Ok(Shown::new("Sessions", main))
 }
 
-/// Those of one user.
+/// The sessions tab of a user's page.
 pub async fn of_user(call: &Call, name: &Localpart) -> Markup {
     let rows = |after: &str, _| {
         let after = Jid::parse(after).ok();
@@ -88,28 +88,28 @@ fn nobody(call: &Call) -> String {
     match (call.query.get("find"), xmpp.enabled) {
         ("", true) => "Nobody is connected. XMPP clients connect to port 5222, or with TLS to port 5223, unless the configuration says otherwise.".into(),
         ("", false) => "Nobody is connected. This node does not serve XMPP clients: [xmpp] enabled is false.".into(),
-        (text, _) => format!("No session fits “{text}”."),
+        (text, _) => format!("No session matches “{text}”."),
     }
 }
 
-/// Sessions, some of which can be chosen and ended.
+/// The session table, in a form for closing selected sessions if the viewer may do so.
 fn list(call: &Call, sessions: &Listing<&Arc<Session>>) -> Markup {
     if !call.may_send("sessions", "end") {
         return table(call, sessions, false);
     }
     let content = html! {
         (table(call, sessions, true))
-        div.tools { (call.button("danger", "End the ticked sessions…")) }
+        div.tools { (call.button("danger", "Close selected sessions…")) }
     };
     call.form("", "sessions", "end", content)
 }
 
-/// `tick` is for lists from which some can be chosen.
+/// `is_selectable` adds a checkbox to each row.
 fn table(call: &Call, sessions: &Listing<&Arc<Session>>, tick: bool) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
-                @if tick { th.tick-cell { input type="checkbox" data-all aria-label="Tick all" hidden; } }
+                @if tick { th.tick-cell { input type="checkbox" data-all aria-label="Select all" hidden; } }
                 (sessions.column(call, "", "username", "User")) (sessions.column(call, "less", "resource", "Client"))
                 th { "Presence" } th { "Node" } (sessions.column(call, "less", "hostAddress", "Address"))
                 (sessions.column(call, "less", "secure", "Encrypted")) (sessions.column(call, "less", "-creationDate", "Since"))
@@ -130,7 +130,7 @@ fn row(call: &Call, session: &Session, tick: bool) -> Markup {
     let presence = presence(session);
     html! {
         tr id=(call.row(id("s"))) {
-            @if tick { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Choose " (jid) }; } }
+            @if tick { td.tick-cell { input type="checkbox" name="session" value=(jid) aria-label={ "Select " (jid) }; } }
             td { (call.anchor(&link("user", &[("name", user)]), user)) }
             td.less { (resource) }
             (call.cell(&id("p"), "", presence))
@@ -148,9 +148,9 @@ fn presence(session: &Session) -> Markup {
         _ if session.detached.is_some() => ("quiet", "◌", "connection lost"),
         _ if !session.presence.available => ("quiet", "○", "unavailable"),
         Show::Online | Show::Unknown => ("good", "●", "online"),
-        Show::Chat => ("good", "●", "wants to chat"),
+        Show::Chat => ("good", "●", "free for chat"),
         Show::Away => ("warn", "◐", "away"),
-        Show::Xa => ("warn", "◐", "away for long"),
+        Show::Xa => ("warn", "◐", "extended away"),
         Show::Dnd => ("warn", "■", "do not disturb"),
     };
     html! {
@@ -159,12 +159,12 @@ fn presence(session: &Session) -> Markup {
     }
 }
 
-/// What the search asks for: `node:b user:mi idle>1h`.
+/// A parsed search such as `node:b user:mi idle>1h`.
 struct Filter {
     user: String,
     nodes: Option<Vec<Uuid>>,
     address: String,
-    /// Idle since before this time, in milliseconds.
+    /// Matches sessions last active before this time, in Unix milliseconds.
     before: Option<i64>,
 }
 
@@ -213,7 +213,7 @@ impl Filter {
     }
 }
 
-/// `90s`, `10m`, `2h` or `1d`; without a unit minutes.
+/// Parses `90s`, `10m`, `2h` or `1d`. The default unit is minutes.
 fn millis(text: &str) -> Option<i64> {
     let digits = text.trim_end_matches(|c: char| !c.is_ascii_digit());
     let seconds = match &text[digits.len()..] {
@@ -229,7 +229,7 @@ fn millis(text: &str) -> Option<i64> {
 pub async fn act(call: &Call) -> Result<Done> {
     let chosen: Vec<&str> = call.form.all("session").collect();
     match call.form.get("do") {
-        "end" if chosen.is_empty() => Err(Fault::wrong("No session is ticked.")),
+        "end" if chosen.is_empty() => Err(Fault::wrong("No sessions are selected.")),
         "end" if chosen.len() > 1 && !call.is_sure() => Ok(sure(call, &chosen)),
         "end" => end(call, &chosen).await,
         "end-all" => {
@@ -238,7 +238,7 @@ pub async fn act(call: &Call) -> Result<Done> {
             call.service().kick_user(&call.caller(), user).await?;
             Ok(Done::said(
                 link("user", &[("name", name)]),
-                format!("All sessions of {name} have ended."),
+                format!("All sessions of {name} were closed."),
             ))
         }
         _ => Err(Fault::unknown_form()),
@@ -247,14 +247,14 @@ pub async fn act(call: &Call) -> Result<Done> {
 
 fn sure(call: &Call, chosen: &[&str]) -> Done {
     let question = Question {
-        what: format!("End {} sessions", number(chosen.len() as u64)),
+        what: format!("Close {} sessions", number(chosen.len() as u64)),
         about: html! {
-            p { "Their clients are told that they are not authorized. Most of them log in again at once." }
+            p { "The clients receive a not-authorized stream error. Most reconnect immediately." }
             ul { @for jid in chosen { li { (jid) } } }
         },
         form: ("sessions", "end"),
         fields: chosen.iter().map(|jid| ("session", *jid)).collect(),
-        button: "End them",
+        button: "Close the sessions",
         back: "sessions".into(),
     };
     question.ask(call)
@@ -267,8 +267,8 @@ async fn end(call: &Call, chosen: &[&str]) -> Result<Done> {
         call.service().end_session(&caller.nth(n), jid).await?;
     }
     let text = match chosen {
-        [one] => format!("The session {one} has ended."),
-        more => format!("{} sessions have ended.", more.len()),
+        [one] => format!("The session {one} was closed."),
+        more => format!("{} sessions were closed.", more.len()),
     };
     Ok(Done::said("sessions", text))
 }

@@ -1,4 +1,5 @@
-//! System properties in plain words: what each does, its default, and what waits for a restart.
+//! The system properties pages: each property's meaning, its default, and whether it needs a
+//! restart.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -17,7 +18,7 @@ use super::request::Call;
 use super::words::{count, id};
 use super::{audit, changed};
 
-/// How many settings are shown.
+/// The maximum number of settings listed.
 const SHOWN_MAX: usize = 400;
 
 pub async fn show(call: &Call) -> Result<Shown> {
@@ -39,7 +40,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         h1 { "Settings " small { "the same on all nodes" } }
         div.tools {
             form action="settings" role="search" {
-                input type="search" name="find" value=(call.query.get("find")) aria-label="Part of a name or of its meaning" placeholder="Part of a name or of its meaning" autocomplete="off";
+                input type="search" name="find" value=(call.query.get("find")) aria-label="Part of a name or description" placeholder="Part of a name or description" autocomplete="off";
                 button { "Find" }
             }
             @if only_set { a href="settings?all=yes" { "Show all " (count(all.len(), "setting", "settings")) } }
@@ -47,7 +48,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
             @if call.may_open("directory") { a href="directory" { "Directory" } }
             @if call.may_send("setting", "set") { a.button.end href="setting" { "New setting" } }
         }
-        @if fitting.is_empty() { p.empty { "No setting fits. A new one can have any name." } } @else {
+        @if fitting.is_empty() { p.empty { "No setting matches. A new one can have any name." } } @else {
             div.scroll { table {
                 thead { tr { th { "Setting" } th { "Value" } th.less { "Default" } } }
                 tbody { @for key in &fitting { (row(call, key)) } }
@@ -93,7 +94,7 @@ fn invalid_notice(call: &Call, key: &str) -> Markup {
     html! { @if let Some((_, error)) = invalid.flatten() { p.bad { "Invalid: " (error.to_string()) "." } } }
 }
 
-/// One setting, or a new one.
+/// The page of one setting, or the form for a new one.
 pub async fn one(call: &Call) -> Result<Shown> {
     let key = call.query.get("key");
     let (known, stored) = (REGISTRY.get(key), call.state.properties.get(key));
@@ -127,11 +128,11 @@ pub async fn one(call: &Call) -> Result<Shown> {
             } @else {
                 textarea.mono id="value" name="value" rows="2" maxlength="16384" spellcheck="false" aria-describedby="value-hint" { (call.filled("value", value)) }
             }
-            @if is_hidden { p.hint id="value-hint" { "This is a secret, so nobody can read it. A new value replaces it." } }
+            @if is_hidden { p.hint id="value-hint" { "This value is secret and cannot be displayed. A new value replaces it." } }
             (call.button("main", "Save"))
         } }
         @if stored.is_some() && may_change {
-            p { (call.act("setting", "reset", &[("key", key)], if known.is_some() { "Back to the default" } else { "Delete" })) }
+            p { (call.act("setting", "reset", &[("key", key)], if known.is_some() { "Reset to the default" } else { "Delete" })) }
         }
         @if !is_new && call.may_read(Area::Audit) { h2 { "History" } (audit::about(call, key).await?) }
     };
@@ -146,7 +147,7 @@ fn meaning(known: &Registered) -> Markup {
         p { (known.meaning) "." }
         dl.facts {
             div { dt { "Default" } dd.mono { (known.default.as_deref().unwrap_or("none")) } }
-            div { dt { "A change counts" } dd { @if known.dynamic { "at once" } @else { "after a restart" } } }
+            div { dt { "Takes effect" } dd { @if known.dynamic { "immediately" } @else { "after a restart" } } }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What all pages of a node share.
+//! The console's per-node state: the cached cluster overview, local logins and running imports.
 
 use std::collections::HashMap;
 use std::io;
@@ -27,22 +27,22 @@ use super::request::Viewer;
 use super::staff::Lists;
 use super::verdict::{name, tell_apart};
 
-/// The most open connections of a port of its own.
+/// The connection limit of the console's dedicated port.
 const CONNECTIONS: usize = 1000;
-/// How long a login lasts that this node alone knows.
+/// The lifetime of a local login: a read-only login that only this node knows.
 const ALONE_MAX: Duration = Duration::from_secs(15 * 60);
-/// How many of them there can be.
+/// The maximum number of local logins.
 const ALONE_COUNT: usize = 100;
-/// After that the nodes are asked again,
+/// A cached overview older than this is refreshed in the background.
 const OVERVIEW_AGE: Duration = Duration::from_secs(1);
-/// and after that their old answers are not shown any more.
+/// A cached overview older than this is not used.
 const OVERVIEW_MAX: Duration = Duration::from_secs(5);
 
-/// Why nothing can be changed.
-const CUT_OFF: &str = "Nothing can be changed: this node has no contact with a majority.";
-const KNOWN_HERE: &str = "You can only read: this login began while the node was cut off.";
+/// Reasons why a login is read-only.
+const CUT_OFF: &str = "Nothing can be changed: this node cannot reach a quorum.";
+const KNOWN_HERE: &str = "This login is read-only because it began while the node had no quorum.";
 
-/// What the nodes have said, and when.
+/// The last cluster overview, and when it was fetched.
 type Known = Option<(Instant, Arc<Overview>)>;
 
 /// The console of this node.
@@ -51,17 +51,17 @@ pub struct Console {
     pub history: History,
     pub moving: Moving,
     pub lists: Lists,
-    /// Pages that are kept up to date now.
+    /// The number of open live update streams.
     pub streams: AtomicUsize,
     pub stopping: watch::Sender<bool>,
     overview: Mutex<Known>,
     is_asking: AtomicBool,
-    /// Logins that began while this node was cut off.
+    /// Logins that began while this node had no quorum.
     alone: Mutex<HashMap<TokenHash, (Instant, Localpart)>>,
 }
 
 impl Console {
-    /// Call it on a tokio runtime.
+    /// Must be called within a Tokio runtime.
     pub fn start(service: &Arc<Service>) -> Arc<Self> {
         let console = Arc::new(Self {
             service: Arc::clone(service),
@@ -79,10 +79,10 @@ impl Console {
         console
     }
 
-    /// Serves on a port of its own, if the configuration names one.
+    /// Serves the console on a dedicated port, if one is configured.
     ///
     /// # Errors
-    /// The port cannot be used.
+    /// The port cannot be bound.
     pub fn listen(self: &Arc<Self>) -> io::Result<Option<http::Server>> {
         let config = self.service.config();
         let Some(address) = config.console.listen else {
@@ -107,8 +107,8 @@ impl Console {
         self.stopping.send_replace(true);
     }
 
-    /// What the nodes say of themselves, at most some seconds ago. Only the first who asks waits
-    /// for them.
+    /// The cluster overview, at most a few seconds old. A caller waits for the other nodes only if
+    /// there is no recent one in the cache.
     pub async fn overview(self: &Arc<Self>) -> Arc<Overview> {
         let known = self.known().clone();
         let Some((since, overview)) = known.filter(|(since, _)| since.elapsed() < OVERVIEW_MAX)
@@ -135,12 +135,12 @@ impl Console {
         self.overview.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Forgets what the nodes said, since that has just changed.
+    /// Invalidates the cached overview after a cluster change.
     pub fn refresh(&self) {
         *self.known() = None;
     }
 
-    /// The name of a node for people.
+    /// A node's display name.
     pub fn node_name(&self, state: &State, node: Uuid) -> String {
         let known = self.known();
         let members = known.iter().flat_map(|(_, overview)| &overview.members);
@@ -152,7 +152,7 @@ impl Console {
         named.or_else(host).unwrap_or_else(|| "–".into())
     }
 
-    /// Begins a login that this node alone knows. It is for reading.
+    /// Starts a read-only login that only this node knows.
     pub fn begin_alone(&self, name: Localpart) -> Result<String, ServiceError> {
         let token = admin_logins::new_token()?;
         let mut alone = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
@@ -164,7 +164,7 @@ impl Console {
         Ok(token)
     }
 
-    /// Who has such a login, and when it ends.
+    /// The user and expiry time of a local login.
     pub fn alone_with(&self, token: &str) -> Option<(Localpart, Timestamp)> {
         let alone = self.alone.lock().unwrap_or_else(PoisonError::into_inner);
         let (since, name) = alone.get(&hash(token))?;
@@ -173,7 +173,7 @@ impl Console {
         Some((name.clone(), Timestamp(Timestamp::now().0 + left)))
     }
 
-    /// Who is logged in with this token.
+    /// Resolves a login token to its user.
     pub fn viewer(&self, state: &State, token: String, address: IpAddr) -> Option<Viewer> {
         let is_cut_off = !self.service.lease().is_valid();
         if let Some(login) = self.service.logged_in(state, &token, address) {

@@ -1,4 +1,4 @@
-//! The part of a form that says who has the people of a group as contacts.
+//! The shared roster settings in the group form.
 
 use maud::{Markup, html};
 
@@ -9,22 +9,22 @@ use super::request::Call;
 pub fn fields(call: &Call, name: &str, group: &Group) -> Markup {
     let sharing = &group.sharing;
     let title = sharing.display_name.as_deref().unwrap_or_default();
-    // A box that is not ticked is not sent.
+    // Browsers do not submit unchecked checkboxes.
     let is_ticked = |name, stored| match call.form.has("about") {
         true => call.form.has(name),
         false => stored,
     };
     html! {
-        label.tick { input type="checkbox" name="shared" checked[is_ticked("shared", group.shared)]; "Its people see each other as contacts" }
-        label.tick { input type="checkbox" name="everybody" checked[is_ticked("everybody", sharing.with_everybody)]; "… and everybody else sees them" }
-        label for="seen-by" { "Groups whose people see them, too, one on each line" }
+        label.tick { input type="checkbox" name="shared" checked[is_ticked("shared", group.shared)]; "Share the group in its members’ rosters" }
+        label.tick { input type="checkbox" name="everybody" checked[is_ticked("everybody", sharing.with_everybody)]; "… and in the rosters of all other users" }
+        label for="seen-by" { "Also share with these groups, one per line" }
         textarea id="seen-by" name="seen-by" rows="2" spellcheck="false" { (call.filled("seen-by", &groups(sharing, "\n"))) }
-        label for="title" { "Name in contact lists" }
+        label for="title" { "Roster group name" }
         input id="title" name="title" value=(call.filled("title", title)) placeholder=(name) maxlength="255" autocomplete="off";
     }
 }
 
-/// What was sent with these fields.
+/// Parses the submitted sharing fields.
 pub fn read(call: &Call) -> Sharing {
     let groups = call.form.get("seen-by").lines().map(str::trim);
     let groups = groups.filter(|name| !name.is_empty());
@@ -35,22 +35,22 @@ pub fn read(call: &Call) -> Sharing {
     }
 }
 
-/// Who sees the people of a group, in a few words.
+/// A short summary of whose rosters contain the group.
 pub fn brief(group: &Group) -> &'static str {
     match (group.shared, &group.sharing) {
         (false, _) => "",
-        (true, sharing) if sharing.with_everybody => "seen by everybody",
-        (true, sharing) if !sharing.with_groups.is_empty() => "seen by other groups, too",
-        (true, _) => "see each other",
+        (true, sharing) if sharing.with_everybody => "all users",
+        (true, sharing) if !sharing.with_groups.is_empty() => "members and other groups",
+        (true, _) => "members",
     }
 }
 
-/// All settings, for people to read.
+/// All sharing settings in readable form.
 pub fn described(group: &Group) -> String {
     let yes = |is_so| if is_so { "yes" } else { "no" };
     let sharing = &group.sharing;
     format!(
-        "People see each other: {}\nEverybody sees them: {}\nGroups that see them: {}\nName in contact lists: {}",
+        "Shared with members: {}\nShared with all users: {}\nShared with groups: {}\nRoster group name: {}",
         yes(group.shared),
         yes(sharing.with_everybody),
         groups(sharing, ", "),

@@ -1,4 +1,4 @@
-//! Tells requests of this site from those of others.
+//! Host and origin checks against DNS rebinding and cross-site request forgery.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -11,7 +11,7 @@ use super::door::Client;
 
 const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
-/// Who asks, behind proxies whose word is taken.
+/// The request's client, using forwarding headers only from trusted proxies.
 pub fn client(service: &Service, request: &HttpRequest) -> Client {
     let peer = request.peer_addr().map(|peer| peer.ip().to_canonical());
     let peer = peer.unwrap_or(Ipv4Addr::UNSPECIFIED.into());
@@ -28,9 +28,10 @@ pub fn client(service: &Service, request: &HttpRequest) -> Client {
     }
 }
 
-/// Whether the request names this server by a name that it knows.
+/// Whether the `Host` header is an IP address or a known name of this server.
 ///
-/// Another site can let its own name lead here, and would then count as this one (DNS rebinding).
+/// Otherwise another site could point its own name here and count as the same origin (DNS
+/// rebinding).
 pub fn is_own_name(service: &Service, request: &HttpRequest) -> bool {
     let host = text(request, &header::HOST).unwrap_or_default();
     let name = host_name(host).to_ascii_lowercase();
@@ -58,7 +59,7 @@ fn host_name(host: &str) -> &str {
     }
 }
 
-/// Whether a form comes from a page of this site. Browsers say so in one of two headers.
+/// Whether a form was submitted from this origin, according to `Sec-Fetch-Site` or `Origin`.
 pub fn is_own_form(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "same-origin";
@@ -74,12 +75,12 @@ fn is_own_host(service: &Service, request: &HttpRequest, host: &str) -> bool {
     text(request, &header::HOST) == Some(host) || is_configured(service, host)
 }
 
-/// Whether a link of another site leads here. Then the browser has kept the login to itself.
+/// Whether this is a cross-site navigation, for which the browser withholds the login cookie.
 pub fn is_from_elsewhere(service: &Service, request: &HttpRequest) -> bool {
     if let Some(site) = text(request, &FETCH_SITE) {
         return site == "cross-site";
     }
-    // Over plain HTTP browsers only name the page with the link.
+    // Over plain HTTP, browsers send only `Referer`.
     let page = text(request, &header::REFERER).and_then(|page| page.split_once("://"));
     let host = page.and_then(|(_, rest)| rest.split('/').next());
     host.is_some_and(|host| !is_own_host(service, request, host))

@@ -1,4 +1,4 @@
-//! Creates and changes users by a list: the upload, a preview, and a button to go on.
+//! CSV user import in the console: upload, preview and execution.
 
 use std::io::{Read, Seek, SeekFrom};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -27,11 +27,11 @@ use super::words::count;
 
 /// The name of the page.
 const PAGE: &str = "user-list";
-const TITLE: &str = "Import a list of users";
-/// How many lists this node keeps, one for each person who has sent one.
+const TITLE: &str = "Import users from CSV";
+/// The maximum number of imports that this node keeps, one per uploading user.
 const LISTS_MAX: usize = 8;
 
-/// The choices of encoding: a label, and where spreadsheets use it.
+/// The selectable encodings: the WHATWG label and a description.
 const ENCODINGS: &[(&str, &str)] = &[
     ("utf-8", "Unicode"),
     ("windows-1252", "Western European"),
@@ -51,9 +51,9 @@ const ENCODINGS: &[(&str, &str)] = &[
     ("macintosh", "Mac Roman"),
 ];
 
-/// The lists that wait here, or are being taken in.
+/// The CSV imports on this node, by uploading user.
 pub struct Lists {
-    /// Where an import asks the cluster.
+    /// The runtime on which the import thread submits its commands.
     runtime: Handle,
     steps: Mutex<Vec<(Localpart, Step)>>,
 }
@@ -62,13 +62,13 @@ pub struct Lists {
 enum Step {
     Nothing,
     Read(Arc<List>),
-    /// How many people are done.
+    /// The number of users processed so far.
     Runs(Arc<AtomicUsize>),
-    /// What became of it.
+    /// The outcome.
     Over(Arc<std::result::Result<Taken, ServiceError>>),
 }
 
-/// A list that a browser has sent.
+/// An uploaded and parsed CSV file.
 struct List {
     name: String,
     people: Vec<Person>,
@@ -78,12 +78,12 @@ struct List {
     description: Vec<String>,
     warnings: Vec<String>,
     preview: Taken,
-    /// The passwords that were made up for new users, as a file.
+    /// The passwords generated for new users, as CSV.
     passwords: String,
 }
 
 impl Lists {
-    /// Call it on a tokio runtime.
+    /// Must be called within a Tokio runtime.
     pub fn new() -> Self {
         Self {
             runtime: Handle::current(),
@@ -114,7 +114,7 @@ pub async fn show(call: &Call) -> Result<Shown> {
         step => html! {
             h1 { (TITLE) }
             (call.block("list", running(&step)))
-            @if matches!(step, Step::Over(_)) { (call.act(PAGE, "forget", &[], "Take another list")) }
+            @if matches!(step, Step::Over(_)) { (call.act(PAGE, "forget", &[], "Import another file")) }
         },
     };
     Ok(Shown::new(TITLE, main))
@@ -123,19 +123,19 @@ pub async fn show(call: &Call) -> Result<Shown> {
 fn choose(call: &Call) -> Markup {
     html! {
         h1 { (TITLE) }
-        p { "This reads a list in CSV, as spreadsheets and HR departments save it, and says who would come, change and leave. Nothing is changed yet." }
+        p { "Upload a CSV file from a spreadsheet or HR system to preview which users would be created, changed and removed. Nothing is changed yet." }
         p { "The first line names the columns, such as " code { "username" } ", " code { "name" } ", " code { "email" } " and " code { "groups" } "." }
         form.form method="post" action=(PAGE) enctype="multipart/form-data" {
             (call.hidden("send"))
-            label for="absent" { "Users who are not in the list" }
+            label for="absent" { "Users who are not in the file" }
             select id="absent" name="absent" {
-                @for (value, label) in [("stay", "stay"), ("lock", "are locked out"), ("delete", "are deleted")] {
+                @for (value, label) in [("stay", "are kept"), ("lock", "are locked out"), ("delete", "are deleted")] {
                     option value=(value) selected[call.form.get("absent") == value] { (label) }
                 }
             }
-            label for="most" { "How many may leave" }
+            label for="most" { "Maximum removals" }
             input id="most" name="most" value=(call.filled("most", "")) inputmode="numeric" placeholder="a tenth of all, at least 5" aria-describedby="most-hint";
-            p.hint id="most-hint" { "If more are missing, the list is not complete, and nothing is changed." }
+            p.hint id="most-hint" { "If more users are missing, the file is assumed to be incomplete and nothing is changed." }
             label for="encoding" { "Encoding" }
             select id="encoding" name="encoding" {
                 option value="" { "Detect automatically" }
@@ -143,9 +143,9 @@ fn choose(call: &Call) -> Markup {
                     option value=(label) selected[call.form.get("encoding") == *label] { (script) " (" (label) ")" }
                 }
             }
-            label for="list" { "List" }
+            label for="list" { "CSV file" }
             input id="list" name="list" type="file" accept=".csv,.txt,text/csv" required;
-            (call.button("main", "Read it"))
+            (call.button("main", "Preview"))
         }
     }
 }
@@ -159,12 +159,12 @@ fn preview(call: &Call, list: &List) -> Markup {
         (outcome(&list.preview))
         @if !list.ignored.is_empty() { p { "Ignored columns: " (list.ignored.join(", ")) "." } }
         @if !list.passwords.is_empty() {
-            p { "New users without a password in the list get one. Nobody can see these passwords later: "
+            p { "New users without a password in the file get a generated one, which cannot be retrieved later: "
                 a href=(href) download="passwords.csv" { "Save the new passwords" } }
         }
         div.tools {
             @if !list.preview.changes_nothing() { (call.form("act", PAGE, "import", call.button("main", "Import"))) }
-            (call.act(PAGE, "forget", &[], "Take another list"))
+            (call.act(PAGE, "forget", &[], "Choose another file"))
         }
     }
 }
@@ -177,21 +177,21 @@ fn running(step: &Step) -> Markup {
         Step::Over(done) => html! {
             @match &**done {
                 Ok(taken) => (outcome(taken)),
-                Err(error) => p { "This has stopped: " (error) ". The same list goes on where it was." },
+                Err(error) => p { "The import has failed: " (error) ". Import the same file again to continue." },
             }
-            p { a href="users" { "To the users" } }
+            p { a href="users" { "View users" } }
         },
-        Step::Nothing | Step::Read(_) => html! { p { a href=(PAGE) { "Go on" } } },
+        Step::Nothing | Step::Read(_) => html! { p { a href=(PAGE) { "Continue" } } },
     }
 }
 
 pub async fn act(call: &Call) -> Result<Done> {
     let (lists, who) = (&call.console.lists, &call.viewer.who.name);
     match (call.form.get("do"), lists.step(who)) {
-        (_, Step::Runs(_)) => Err(Fault::wrong("A list is being taken in.")),
+        (_, Step::Runs(_)) => Err(Fault::wrong("An import is running.")),
         ("forget", _) => {
             lists.set(who, Step::Nothing);
-            Ok(Done::said(PAGE, "The list is gone from this node."))
+            Ok(Done::said(PAGE, "The uploaded file was discarded."))
         }
         ("import", Step::Read(list)) => {
             let (console, caller, who) = (Arc::clone(&call.console), call.caller(), who.clone());
@@ -208,18 +208,18 @@ pub async fn act(call: &Call) -> Result<Done> {
                 let taken = console.lists.runtime.block_on(taken);
                 console.lists.set(&who, Step::Over(Arc::new(taken)));
             };
-            // It may take minutes, and must not keep the node from stopping.
+            // Use a detached thread: the import may take minutes, and must not block shutdown.
             let begun = thread::Builder::new().name("user list".into()).spawn(work);
-            begun.map_err(|error| Fault::wrong(format!("This cannot begin: {error}.")))?;
-            Ok(Done::said(PAGE, "The list is being taken in."))
+            begun.map_err(|error| Fault::wrong(format!("Cannot start the import: {error}.")))?;
+            Ok(Done::said(PAGE, "The import was started."))
         }
         _ => Err(Fault::wrong(
-            "There is no list at this node. Send it again.",
+            "No file was uploaded to this node. Upload it again.",
         )),
     }
 }
 
-/// Takes the form with the list.
+/// Handles the CSV upload form.
 pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<Done> {
     let list = read(call, request, payload).await?;
     let step = Step::Read(Arc::new(list));
@@ -230,7 +230,7 @@ pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> R
 async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<List> {
     call.check_form(PAGE, "send")?;
     if let Step::Runs(_) = call.console.lists.step(&call.viewer.who.name) {
-        return Err(Fault::wrong("A list is being taken in."));
+        return Err(Fault::wrong("An import is running."));
     }
     let (name, file) = receive(call, request, payload, "list").await?;
     let rules = Rules {
@@ -242,7 +242,7 @@ async fn read(call: &mut Call, request: &HttpRequest, payload: Payload) -> Resul
         most: match call.form.get("most").trim() {
             "" => None,
             number => {
-                let bad = |_| Fault::wrong("How many may leave is a number.");
+                let bad = |_| Fault::wrong("The maximum removals must be a number.");
                 Some(number.parse().map_err(bad)?)
             }
         },
@@ -291,7 +291,7 @@ fn parsed(
     let read = read.and_then(|_| file.take(most + 1).read_to_end(&mut bytes));
     read.map_err(|error| Fault::wrong(format!("The file cannot be read: {error}.")))?;
     if bytes.len() as u64 > most {
-        return Err(Fault::wrong(format!("A list has at most {most} bytes.")));
+        return Err(Fault::wrong(format!("The file is larger than the limit of {most} bytes.")));
     }
     let bad = |error| Fault::wrong(format!("Nothing was changed: {error}."));
     Staff::read(&bytes, encoding).map_err(bad)

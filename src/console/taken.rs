@@ -1,4 +1,4 @@
-//! What a list of users changes, for people to read.
+//! Renders the report of a CSV user import.
 
 use maud::{Markup, html};
 
@@ -6,27 +6,27 @@ use crate::actions::staff::Taken;
 
 use super::words::{count, number};
 
-/// How many users of each kind are shown.
+/// The maximum number of users listed per outcome.
 const SHOWN_MAX: usize = 100;
 
-/// What becomes of somebody: a class, a sign, the name, and the rest.
+/// One user's row: CSS class, outcome label, username and details.
 type Line<'t> = (&'static str, &'static str, &'t str, String);
 
-/// What was done, or would be. What somebody has to look at comes first.
+/// Renders the result or the preview of an import. Rejections and removals come first.
 pub fn outcome(taken: &Taken) -> Markup {
     let refused = taken.refused.iter().map(|one| {
         let why = match one.line {
             0 => one.why.clone(),
             line => format!("line {line}: {}", one.why),
         };
-        ("bad", "■ refused", one.username.as_str(), why)
+        ("bad", "■ rejected", one.username.as_str(), why)
     });
     let left = taken.left.iter();
-    let left = left.map(|name| ("warn", "◐ leaves", name.as_str(), String::new()));
+    let left = left.map(|name| ("warn", "◐ removed", name.as_str(), String::new()));
     let created = taken.created.iter();
-    let created = created.map(|name| ("good", "● comes", name.as_str(), String::new()));
+    let created = created.map(|name| ("good", "● new", name.as_str(), String::new()));
     let changed = taken.changed.iter();
-    let changed = changed.map(|one| ("quiet", "○ changes", &*one.username, one.changes.join(", ")));
+    let changed = changed.map(|one| ("quiet", "○ changed", &*one.username, one.changes.join(", ")));
     let lines = refused.take(SHOWN_MAX).chain(left.take(SHOWN_MAX));
     let lines = lines.chain(created.take(SHOWN_MAX));
     let lines: Vec<Line> = lines.chain(changed.take(SHOWN_MAX)).collect();
@@ -39,12 +39,12 @@ pub fn outcome(taken: &Taken) -> Markup {
     let more = all.into_iter().sum::<usize>() - lines.len();
     html! {
         dl.facts {
-            div { dt { "Come" } dd { (number(taken.created.len() as u64)) } }
-            div { dt { "Change" } dd { (number(taken.changed.len() as u64)) } }
-            div { dt { "Leave" } dd { (number(taken.left.len() as u64)) } }
-            div { dt { "Are refused" } dd { (number(taken.refused.len() as u64)) } }
-            div { dt { "Are as the list says" } dd { (number(taken.same as u64)) } }
-            @if taken.absent > 0 { div { dt { "Are not in the list, and stay" } dd { (number(taken.absent as u64)) } } }
+            div { dt { "New" } dd { (number(taken.created.len() as u64)) } }
+            div { dt { "Changed" } dd { (number(taken.changed.len() as u64)) } }
+            div { dt { "Removed" } dd { (number(taken.left.len() as u64)) } }
+            div { dt { "Rejected" } dd { (number(taken.refused.len() as u64)) } }
+            div { dt { "Unchanged" } dd { (number(taken.same as u64)) } }
+            @if taken.absent > 0 { div { dt { "Not in the file, kept" } dd { (number(taken.absent as u64)) } } }
         }
         @for (label, names) in taken.notices.lists() {
             p {
@@ -55,7 +55,7 @@ pub fn outcome(taken: &Taken) -> Markup {
         }
         @if !lines.is_empty() {
             div.scroll { table {
-                thead { tr { th { "User" } th { "What happens" } th { "Details" } } }
+                thead { tr { th { "User" } th { "Outcome" } th { "Details" } } }
                 tbody { @for (class, sign, name, what) in &lines { tr {
                     td { b { (name) } }
                     td.keep { span class=(class) { (sign) } }

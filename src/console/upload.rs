@@ -1,4 +1,4 @@
-//! Receives a form with a file (RFC 7578). The file goes to the disk while it comes.
+//! Receives a `multipart/form-data` upload (RFC 7578), streaming the file to disk.
 
 use std::path::Path;
 use std::time::Duration;
@@ -20,20 +20,20 @@ use super::fields::Fields;
 use super::request::{Call, FORM};
 use super::site;
 
-/// The largest file, in bytes.
+/// The maximum file size, in bytes.
 const FILE_MAX: u64 = 64 << 30;
-/// The longest head of a part, and the longest value that is no file, in bytes.
+/// The maximum size of a part's headers and of a non-file value, in bytes.
 const TEXT_MAX: usize = 256 << 10;
-/// How long a browser may be silent.
+/// How long the browser may go without sending data.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How much of the disk stays free, as a part of it,
+/// The disk size divided by this must stay free.
 const LEFT_FREE: u64 = 10;
-/// and the most that has to, in bytes.
+/// The cap on that reserve, in bytes.
 const LEFT_FREE_MAX: u64 = 10 << 30;
-/// How many bytes may come until somebody looks at the disk again.
+/// How many bytes are written between checks of the free disk space.
 const LOOK: u64 = 64 << 20;
 
-/// The name of a file, and the file.
+/// The uploaded file's name, and the temporary file.
 pub type Received = (String, std::fs::File);
 
 /// Whether the request is a form with a file.
@@ -41,11 +41,11 @@ pub fn has_file(request: &HttpRequest) -> bool {
     boundary(request).is_some()
 }
 
-/// Reads a form whose field `large` is a file; the call gets the others. They have to come first, since they
-/// prove that the form is from this site.
+/// Reads a form in which `file_field` is a file, and stores the other fields in `call`. They must
+/// come first, because they include the CSRF token.
 ///
 /// # Errors
-/// The form is broken, too large, or of somebody else.
+/// The form is malformed or too large, or fails the CSRF check.
 pub async fn receive(
     call: &mut Call,
     request: &HttpRequest,
@@ -56,7 +56,7 @@ pub async fn receive(
     let is_own = |fields: &Fields| {
         is_own_form && is_signed(&call.viewer.token, FORM, "", fields.get("token"))
     };
-    let broken = || Fault::wrong("The file did not come as a whole. Try again.");
+    let broken = || Fault::wrong("The upload was incomplete. Try again.");
     let mut parts = Parts::new(&boundary(request).ok_or_else(broken)?);
     let (mut fields, mut file) = (Fields::default(), None::<(String, File, u64)>);
     let (mut name, mut value, mut is_large) = (String::new(), Vec::new(), false);
@@ -68,7 +68,7 @@ pub async fn receive(
                     is_large = head.name == large;
                     if is_large {
                         if !is_own(&fields) {
-                            let text = "This form does not come from this site, or from an older login. Reload the page and try again.";
+                            let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
                             return Err(Fault::new(StatusCode::FORBIDDEN, text));
                         }
                         let created = scratch::create().map_err(|error| full(&error))?;
@@ -111,23 +111,23 @@ pub async fn receive(
 }
 
 async fn finish(file: Option<(String, File, u64)>) -> Result<Received> {
-    let (name, mut file, _) = file.ok_or_else(|| Fault::wrong("There is no file."))?;
+    let (name, mut file, _) = file.ok_or_else(|| Fault::wrong("No file was uploaded."))?;
     file.flush().await.map_err(|error| full(&error))?;
     Ok((name, file.into_std().await))
 }
 
 fn full(error: &std::io::Error) -> Fault {
-    Fault::wrong(format!("The file cannot be kept on this node: {error}."))
+    Fault::wrong(format!("Cannot store the file on this node: {error}."))
 }
 
-/// A full disk would stop the node.
+/// Rejects an upload that is too large or would fill the disk, which would stop the node.
 fn check_space(size: u64) -> Result<()> {
     let space = disk(Path::new(&scratch::folder()));
     let is_tight = space.is_some_and(|[free, size]| free < (size / LEFT_FREE).min(LEFT_FREE_MAX));
     if size <= FILE_MAX && !is_tight {
         return Ok(());
     }
-    let text = "This node has no place for the file. Use hearth import on another machine.";
+    let text = "This node does not have enough disk space for the file. Use hearth import on another machine.";
     Err(Fault::wrong(text))
 }
 
@@ -142,11 +142,11 @@ fn boundary(request: &HttpRequest) -> Option<String> {
         .then(|| boundary.to_owned())
 }
 
-/// What is before the bytes of a part.
+/// The headers of a part.
 #[derive(Debug, PartialEq, Eq)]
 struct Head {
     name: String,
-    /// The name of its file; empty if it is none.
+    /// The file name; empty if the part is not a file.
     file: String,
 }
 
@@ -157,9 +157,9 @@ enum Found {
     End,
 }
 
-/// Takes a form apart while it comes.
+/// An incremental multipart parser.
 struct Parts {
-    /// What stands before each part, and behind the last one.
+    /// The delimiter before each part and after the last one.
     border: Vec<u8>,
     buffer: Vec<u8>,
     is_inside: bool,
@@ -170,7 +170,7 @@ impl Parts {
     fn new(boundary: &str) -> Self {
         Self {
             border: format!("\r\n--{boundary}").into_bytes(),
-            buffer: b"\r\n".to_vec(), // which the first border lacks
+            buffer: b"\r\n".to_vec(), // the first delimiter has no leading CRLF
             is_inside: false,
             is_over: false,
         }
@@ -180,7 +180,7 @@ impl Parts {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next piece, if it is there. `None` if this is no such form.
+    /// The next event, if enough input is buffered. The outer `None` means malformed input.
     fn take(&mut self) -> Option<Option<Found>> {
         if self.is_over {
             return Some(None);
@@ -206,7 +206,7 @@ impl Parts {
         Some(Some(Found::Bytes(bytes)))
     }
 
-    /// Reads a border, and the head of the part behind it.
+    /// Reads a delimiter and the headers of the part that follows.
     fn begin(&mut self) -> Option<Option<Found>> {
         const END: &[u8] = b"\r\n\r\n";
         let border = self.border.len();
@@ -241,7 +241,7 @@ mod tests {
 
     use super::*;
 
-    /// The names of the parts with all their bytes, or `None` if the form is broken or not complete.
+    /// The names and bodies of the parts, or `None` if the form is malformed or incomplete.
     fn read<'b>(pieces: impl Iterator<Item = &'b [u8]>) -> Option<Vec<(String, Vec<u8>)>> {
         let mut parts = Parts::new("b0");
         let mut all = Vec::new();

@@ -1,4 +1,4 @@
-//! One account, with all that belongs to it.
+//! The page of one user account, with its tabs and actions.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use super::{
     audit, changed, contacts, devices, files, managed, pubsub, quotas, rights, sessions, users,
 };
 
-/// How many rooms are shown.
+/// The maximum number of rooms listed.
 const SHOWN_MAX: usize = 200;
 
 const TABS: &[Tab] = &[
@@ -32,13 +32,13 @@ const TABS: &[Tab] = &[
     ("sessions", "Sessions", Area::Sessions),
     (devices::TAB, "Devices", Area::Sessions),
     ("groups", "Groups", Area::Groups),
-    ("contacts", "Contacts", Area::Rosters),
+    ("contacts", "Roster", Area::Rosters),
     ("rooms", "Rooms", Area::Rooms),
     ("vcard", "vCard", Area::Users),
     (pubsub::TAB, "Published", Area::PubSub),
     (files::TAB, "Files", Area::Users),
     (quotas::TAB, "Quotas", Area::Users),
-    ("rights", "Rights", Area::Keys),
+    ("rights", "Permissions", Area::Keys),
     ("history", "History", Area::Audit),
 ];
 
@@ -98,10 +98,10 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
     let is_locked = call.state.lockouts.contains(name);
     html! {
         dl.facts {
-            div { dt { "Address" } dd.mono { (call.service().jid(name)) } }
+            div { dt { "JID" } dd.mono { (call.service().jid(name)) } }
             @if !may_edit {
                 div { dt { "Full name" } dd { (full) } }
-                div { dt { "Mail" } dd { (mail) } }
+                div { dt { "Email" } dd { (mail) } }
             }
             div { dt { "Created" } dd { (time(user.created)) } }
             div { dt { "Last changed" } dd { (time(user.modified)) } }
@@ -110,19 +110,19 @@ fn profile(call: &Call, name: &Localpart, user: &User) -> Markup {
                 div { dt { "Locked" } dd { (time(since)) ", " (managed::lock_reason(call, name)) } }
             }
             @if let Some(entry) = &user.entry {
-                div { dt { "Comes from the directory" } dd.mono { (entry.dn) } }
-                @if let Some(gone) = entry.gone { div { dt { "Has left it" } dd { (time(gone)) } } }
+                div { dt { "Directory entry" } dd.mono { (entry.dn) } }
+                @if let Some(gone) = entry.gone { div { dt { "Removed from the directory" } dd { (time(gone)) } } }
             }
         }
         div.tools {
             @if may_unlock && is_locked { (call.act("user", "unlock", &about, "Unlock")) }
             @if may_change && !is_locked { (call.act("user", "lock", &about, "Lock")) }
-            (call.act("sessions", "end-all", &about, "End all sessions"))
+            (call.act("sessions", "end-all", &about, "Close all sessions"))
             @if may_change && has_own_avatar { (call.act("user", "remove-avatar", &about, "Remove the avatar")) }
             (call.act("export", "export", &about, "Download all data"))
             @if may_change && may_delete(call, name) { a.button.end href=(link("user", &[("name", name), ("do", "delete")])) { "Delete…" } }
         }
-        @if entry.is_some() { p.quiet { "Name, mail and password are changed in the directory." } }
+        @if entry.is_some() { p.quiet { "Name, email and password are managed in the directory." } }
         @if may_change && entry.is_none() { (changes(call, name, user, [full, mail])) }
         @if !user.properties.is_empty() {
             h2 { "Properties" }
@@ -140,13 +140,13 @@ fn changes(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) 
         input type="hidden" name="name" value=(name);
         label for="full" { "Full name" }
         input id="full" name="full" value=(call.filled("full", full)) maxlength="100" autocomplete="off";
-        label for="email" { "Mail" }
+        label for="email" { "Email" }
         input id="email" name="email" type="email" value=(call.filled("email", mail)) maxlength="100" autocomplete="off";
         label for="password" { "New password" }
         input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
         p.hint id="password-hint" {
             "Leave it empty to keep the old one."
-            @if let Some(least) = users::least_password(call) { " It needs " (least) " characters." }
+            @if let Some(least) = users::least_password(call) { " It needs at least " (least) " characters." }
         }
         (call.button("main", "Save"))
     };
@@ -154,19 +154,19 @@ fn changes(call: &Call, name: &Localpart, user: &User, [full, mail]: [&str; 2]) 
         input type="hidden" name="name" value=(name);
         label for="to" { "New name" }
         input id="to" name="to" value=(call.filled("to", "")) required maxlength="64" autocomplete="off" autocapitalize="none" aria-describedby="to-hint";
-        p.hint id="to-hint" { "Groups, contacts and rooms follow. All sessions end." }
+        p.hint id="to-hint" { "Groups, rosters and rooms are updated. All sessions are closed." }
         (call.button("", "Rename"))
     };
     html! {
         (call.form("form", "user", "edit", edit))
-        @if call.may_send("user", "rename") { h2 { "Another name" } (call.form("form", "user", "rename", rename)) }
+        @if call.may_send("user", "rename") { h2 { "Rename" } (call.form("form", "user", "rename", rename)) }
     }
 }
 
 fn profile_now(user: &User) -> String {
     let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or("(none)").to_owned();
     format!(
-        "Full name: {}\nMail: {}",
+        "Full name: {}\nEmail: {}",
         text(&user.name),
         text(&user.email)
     )
@@ -182,13 +182,13 @@ fn groups(call: &Call, name: &Localpart) -> Markup {
         (call.form("tools", "user", "join", html! {
             input type="hidden" name="name" value=(name);
             input type="hidden" name="tab" value="groups";
-            input type="text" name="group" aria-label="Group" placeholder="Name of a group" required maxlength="50";
+            input type="text" name="group" aria-label="Group" placeholder="Group name" required maxlength="50";
             (call.button("", "Add to the group"))
         }))
     }
 }
 
-/// The vCard without the picture, which is beside the name.
+/// The vCard without its photo, which is shown beside the name.
 async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
     let vcard = call.service().vcard(&call.state, name, false).await?;
     Ok(html! {
@@ -206,7 +206,7 @@ async fn vcard(call: &Call, name: &Localpart) -> Result<Markup> {
     })
 }
 
-/// The rooms in which an account has an affiliation, or is inside now.
+/// The rooms that the user is affiliated with or currently in.
 fn rooms(call: &Call, name: &Localpart) -> Markup {
     let user = Affiliate::User(call.service().jid(name));
     let all: Vec<_> = call.state.rooms.of(&user).take(SHOWN_MAX).collect();
@@ -222,7 +222,7 @@ fn rooms(call: &Call, name: &Localpart) -> Markup {
         call.anchor(&link("room", &[("name", jid.as_str())]), jid.as_str())
     };
     html! {
-        h2 { "Inside now" }
+        h2 { "Joined rooms" }
         @if inside.is_empty() { p.empty { (name) " is in no room." } }
         ul { @for address in inside { li { (link(address)) } } }
         h2 { "Affiliations" }
@@ -231,7 +231,7 @@ fn rooms(call: &Call, name: &Localpart) -> Markup {
     }
 }
 
-/// Lists what goes with the account, and asks for its name.
+/// Lists what is deleted with the account, and asks for its name as confirmation.
 fn deletion(call: &Call, name: &Localpart) -> Shown {
     let jid = call.service().jid(name);
     let state = &call.state;
@@ -244,20 +244,20 @@ fn deletion(call: &Call, name: &Localpart) -> Shown {
     });
     let main = html! {
         h1 { "Delete " (name) "?" }
-        p { "This cannot be undone. With the account go:" }
+        p { "This cannot be undone. Deleting the account removes:" }
         ul {
-            li { "sessions, which end at once: " b { (state.sessions.of(name).count()) } }
-            li { "places in groups: " b { (state.groups.of(&jid).count()) } }
-            li { "contacts: " b { (state.rosters.of(name).count()) } ", and the place in the lists of others" }
-            li { "rooms without another owner, which an administrator gets: " b { (alone.count()) } }
-            li { "waiting messages, vCard, private settings and all that is published" }
+            li { "open sessions: " b { (state.sessions.of(name).count()) } }
+            li { "group memberships: " b { (state.groups.of(&jid).count()) } }
+            li { "contacts: " b { (state.rosters.of(name).count()) } ", and the user's entries in other rosters" }
+            li { "sole ownership of rooms, which passes to an administrator: " b { (alone.count()) } }
+            li { "offline messages, vCard, private XML storage and published items" }
         }
         form.form method="post" action="user" {
             (call.hidden("delete"))
             input type="hidden" name="name" value=(name);
             label for="typed" { "Type " b { (name) } " to confirm" }
             input id="typed" name="typed" required autofocus autocomplete="off" autocapitalize="none" spellcheck="false";
-            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Erase also all that " (name) " has written to others and in rooms" } }
+            @if call.may_send("user", "erase") { label.tick { input type="checkbox" name="messages"; "Also erase all messages that " (name) " sent to other users and to rooms" } }
             (call.button("danger", &format!("Delete {name}"))) " "
             a.button href=(link("user", &[("name", name)])) { "Cancel" }
         }
@@ -274,7 +274,7 @@ pub async fn act(call: &Call) -> Result<Done> {
         "lock" => {
             not_yourself(call, &name, "lock")?;
             call.service().lock_user(&caller, name.clone()).await?;
-            let text = format!("{name} is locked, and all sessions have ended.");
+            let text = format!("{name} is locked, and all their sessions were closed.");
             Ok(Done::said(page, text).or_undo("Unlock", "user", "unlock", &about))
         }
         "unlock" => {
@@ -323,7 +323,7 @@ pub async fn act(call: &Call) -> Result<Done> {
                 .await?;
             Ok(Done::said(
                 link("user", &[("name", &to.to_lowercase())]),
-                format!("{name} is {to} now."),
+                format!("{name} was renamed to {to}."),
             ))
         }
         "delete" => {
@@ -369,7 +369,8 @@ async fn edit(call: &Call, name: &Localpart, page: String) -> Result<Done> {
     Ok(Done::said(page, text))
 }
 
-/// Nobody shuts himself out. So one administrator always stays.
+/// Rejects an action on the viewer's own account, so that at least one administrator always
+/// remains.
 pub fn not_yourself(call: &Call, name: &Localpart, what: &str) -> Result<()> {
     match *name == call.viewer.who.name {
         true => Err(Fault::wrong(format!(

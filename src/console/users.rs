@@ -1,4 +1,4 @@
-//! Accounts: the list, and new ones.
+//! The user list and the form for a new user.
 
 use std::sync::Arc;
 
@@ -64,17 +64,17 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { (call.value("count", count(users.len(), "user", "users"))) }
         div.tools {
-            (search(call, "users", "Part of a name or mail address"))
+            (search(call, "users", "Part of a name or email address"))
             (listing.news())
             a.button href="files" { "Uploaded files" }
             a.button href="quotas" { "Quotas" }
             @if call.may_open("new-user") {
-                a.button.end href="user-list" { "Import a list" }
+                a.button.end href="user-list" { "Import from CSV" }
                 a.button href="new-user" { "New user" }
             }
         }
         @if listing.rows.is_empty() {
-            p.empty { "Nobody fits “" (find) "”." }
+            p.empty { "No user matches “" (find) "”." }
         } @else {
             (table(call, &listing))
         }
@@ -88,7 +88,7 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
         div.scroll { table {
             thead { tr {
                 (users.column(call, "", "username", "Name")) (users.column(call, "", "name", "Full name"))
-                (users.column(call, "less", "email", "Mail")) th { "State" } (users.column(call, "less", "-creationDate", "Created"))
+                (users.column(call, "less", "email", "Email")) th { "State" } (users.column(call, "less", "-creationDate", "Created"))
             } }
             tbody { @for (name, user) in &users.rows {
                 tr id=(call.row(id("user", name))) {
@@ -103,7 +103,8 @@ fn table(call: &Call, users: &Listing<(&Localpart, &Arc<User>)>) -> Markup {
     }
 }
 
-/// Whether somebody is online, locked, from the directory, an administrator or an assistant.
+/// A user's status labels: online, locked, from the directory, administrator or delegated
+/// administrator.
 pub fn state(call: &Call, name: &Localpart) -> Markup {
     let sessions = call.state.sessions.of(name).count();
     let is_admin = is_admin(&call.state, &call.service().jid(name));
@@ -115,17 +116,17 @@ pub fn state(call: &Call, name: &Localpart) -> Markup {
         } @else if !call.may_read(Area::Sessions) {
         } @else if sessions > 0 {
             span.keep { span.good aria-hidden="true" { "●" } " online" }
-            @if sessions > 1 { " " span.quiet { (sessions) " times" } }
+            @if sessions > 1 { " " span.quiet { (sessions) " sessions" } }
         } @else {
             span.quiet.keep { span aria-hidden="true" { "○" } " offline" }
         }
         @if managed::user(call, name).is_some() { " " span.tag { "directory" } }
         @if is_admin { " " span.tag { "administrator" } }
-        @if user.is_some_and(|user| user.rights.is_some()) { " " span.tag { "assistant" } }
+        @if user.is_some_and(|user| user.rights.is_some()) { " " span.tag { "delegated administrator" } }
     }
 }
 
-/// How many characters a new password needs, if there is a rule.
+/// The minimum length of a new password, if one is configured.
 pub fn least_password(call: &Call) -> Option<usize> {
     Some(call.service().least_password()).filter(|least| *least > 1)
 }
@@ -138,13 +139,13 @@ pub async fn new(call: &Call) -> Result<Shown> {
             (call.hidden("create"))
             label for="username" { "Name" }
             input id="username" name="username" value=(call.filled("username", "")) required autofocus maxlength="64" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="username-hint";
-            p.hint id="username-hint" { "The address will be name@" (call.service().domain()) "." }
+            p.hint id="username-hint" { "The JID will be name@" (call.service().domain()) "." }
             label for="password" { "Password" }
             input id="password" name="password" type="password" required autocomplete="new-password" aria-describedby=[least.map(|_| "password-hint")];
-            @if let Some(least) = least { p.hint id="password-hint" { "It needs " (least) " characters." } }
+            @if let Some(least) = least { p.hint id="password-hint" { "It needs at least " (least) " characters." } }
             label for="name" { "Full name" }
             input id="name" name="name" value=(call.filled("name", "")) maxlength="100" autocomplete="off";
-            label for="email" { "Mail" }
+            label for="email" { "Email" }
             input id="email" name="email" type="email" value=(call.filled("email", "")) maxlength="100" autocomplete="off";
             (call.button("main", "Create the user"))
         }

@@ -10,13 +10,13 @@ use crate::telemetry::health::{Check, Severity};
 use super::request::Call;
 use super::words::number;
 
-/// The name of a node for people.
+/// A node's display name.
 pub fn name(member: &MemberStatus) -> String {
     let host = member.host.clone();
     host.unwrap_or_else(|| format!("node {}", member.id))
 }
 
-/// Adds the port to the names of nodes that run on one machine.
+/// Adds the port to the names of nodes that share a host.
 pub fn tell_apart(overview: &mut Overview) {
     let names = overview.names();
     for (member, name) in overview.members.iter_mut().zip(names) {
@@ -78,7 +78,7 @@ fn details(problem: &Problem) -> String {
 pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
     let members = &overview.members;
     if members.len() <= 1 {
-        return Err("This node stands alone. While it restarts, nobody is served.".into());
+        return Err("This is the only node, so the service is unavailable while it restarts.".into());
     }
     let candidate = |member: &MemberStatus| Candidate {
         place: member.place.and_then(|place| u64::try_from(place).ok()),
@@ -97,7 +97,7 @@ pub fn next_to_restart(overview: &Overview) -> Result<&MemberStatus, String> {
         Ok(at) => Ok(&members[at]),
         Err(Obstacle::Node(at, why)) => {
             let name = name(&members[at]);
-            Err(format!("None: {name} {why}. Wait until it is well."))
+            Err(format!("None: {name} {why}. Wait until it is healthy."))
         }
         Err(Obstacle::NoLeader) => Err("None: the cluster has no leader.".into()),
         Err(Obstacle::FewVoters(_)) => Err(

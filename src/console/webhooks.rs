@@ -1,4 +1,4 @@
-//! Webhooks: who is told what changes, and whether that works.
+//! The webhook pages: the list with delivery status, creation and deletion.
 
 use maud::{Markup, html};
 
@@ -18,12 +18,12 @@ pub async fn show(call: &Call) -> Result<Shown> {
     let main = html! {
         h1 { (count(all.len(), "webhook", "webhooks")) }
         div.tools {
-            span { "The cluster tells these addresses what changes. Nothing is lost while one does not answer." }
+            span { "The cluster sends change events to these URLs. No events are lost while a receiver is down." }
             a.button.end href="new-webhook" { "New webhook" }
         }
         @if all.is_empty() { p.empty { "There are no webhooks." } } @else {
             div.scroll { table {
-                thead { tr { th { "Address" } th { "Is told" } th { "Delay" } th { "State" } th { span.unseen { "Actions" } } } }
+                thead { tr { th { "URL" } th { "Events" } th { "Delay" } th { "State" } th { span.unseen { "Actions" } } } }
                 tbody { @for (number, webhook) in all { (row(call, number, webhook)) } }
             } }
         }
@@ -54,19 +54,19 @@ fn row(call: &Call, number: u64, webhook: &Webhook) -> Markup {
     let activity = call.service().activity(webhook, &call.state);
     let state = html! {
         @match (activity, &standing.failure) {
-            (Activity::Active, None) => { span.good aria-hidden="true" { "●" } " works" },
+            (Activity::Active, None) => { span.good aria-hidden="true" { "●" } " active" },
             (Activity::Active, Some(failure)) => {
-                span.bad aria-hidden="true" { "■" } " fails: " (failure.why) br;
-                span.quiet { "next try: " (time(failure.next)) }
+                span.bad aria-hidden="true" { "■" } " failing: " (failure.why) br;
+                span.quiet { "next attempt: " (time(failure.next)) }
             },
-            (Activity::Off, _) => "○ off: the receiver says that it is gone",
-            (Activity::OfFormerLife, _) => "○ rests since a backup was restored",
-            (Activity::Resting, _) => { "○ rests: the rights of " (webhook.owner.name) " are gone" },
+            (Activity::Off, _) => "○ disabled: the receiver responded with 410 Gone",
+            (Activity::OfFormerLife, _) => "○ paused since a backup was restored",
+            (Activity::Resting, _) => { "○ paused: " (webhook.owner.name) " no longer has the required permissions" },
         }
     };
     html! {
         tr id=(call.row(id("webhook", &name))) {
-            td.mono { b { (settings.url) } br; span.quiet { "made by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
+            td.mono { b { (settings.url) } br; span.quiet { "created by " (webhook.owner.name) @if settings.authorization.is_some() { ", sends an Authorization header" } } }
             td { (told) }
             (call.cell(&id("delay", &name), "", delay))
             (call.cell(&id("state", &name), "", state))
@@ -80,29 +80,29 @@ pub async fn new(call: &Call) -> Result<Shown> {
         h1 { "New webhook" }
         form.form method="post" action="new-webhook" {
             (call.hidden("create"))
-            label for="url" { "Address" }
+            label for="url" { "URL" }
             input id="url" name="url" type="url" value=(call.filled("url", "")) required autofocus maxlength="2048" pattern="https://.*" autocomplete="off" aria-describedby="url-hint";
-            p.hint id="url-hint" { "It begins with https://. Each change is sent there, signed and in order." }
+            p.hint id="url-hint" { "Must start with https://. Each change is sent there, signed and in order." }
             label for="authorization" { "Authorization header" }
             input id="authorization" name="authorization" type="password" autocomplete="new-password" aria-describedby="authorization-hint";
             p.hint id="authorization-hint" { "Optional. Sent with every delivery, for example " code { "Bearer" } " and a token. It is not shown again." }
             fieldset.rights aria-describedby="types-hint" {
-                legend { "Only these changes" }
+                legend { "Event types" }
                 @for (_, name, _) in Kind::ALL {
                     label.tick { input type="checkbox" name="type" value=(name) checked[call.form.all("type").any(|sent| sent == name)]; (name) }
                 }
             }
-            p.hint id="types-hint" { "Tick none for all of them." }
+            p.hint id="types-hint" { "Select none to receive all types." }
             (call.button("main", "Create the webhook"))
         }
     };
     Ok(Shown::new("New webhook", main))
 }
 
-/// Shows the secret of the new webhook. Only this page ever has it.
+/// Creates a webhook and shows its secret, which is never shown again.
 pub async fn create(call: &Call) -> Result<Done> {
     let kind = |name: &str| {
-        let unknown = || Fault::wrong(format!("{name} is no kind of change."));
+        let unknown = || Fault::wrong(format!("{name} is not an event type."));
         Kind::named(name).ok_or_else(unknown)
     };
     let kinds = call.form.all("type").map(kind);
@@ -116,10 +116,10 @@ pub async fn create(call: &Call) -> Result<Done> {
     let (caller, service) = (call.caller(), call.service());
     let (_, secret) = service.create_webhook(&caller, settings, None).await?;
     let main = html! {
-        h1 { "The webhook is there" }
+        h1 { "Webhook created" }
         p { b { "Copy its secret now. It is not shown again." } }
         pre id="secret" { (secret.expose()) }
-        p { "The receiver checks the signatures with it, as " a href="https://www.standardwebhooks.com" { "Standard Webhooks" } " says." }
+        p { "The receiver uses it to verify signatures, as specified by " a href="https://www.standardwebhooks.com" { "Standard Webhooks" } "." }
         p { a.button href="webhooks" { "Done" } }
     };
     Ok(Done::Asks(Shown::new("New webhook", main)))
@@ -145,7 +145,7 @@ pub async fn act(call: &Call) -> Result<Done> {
     }
     let question = Question {
         what: format!("Delete the webhook to {}", webhook.settings.url),
-        about: html! { p { "The receiver is told nothing more." } },
+        about: html! { p { "No further events are delivered to it." } },
         form: ("webhooks", "delete"),
         fields: vec![("name", name)],
         button: "Delete it",

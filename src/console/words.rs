@@ -1,4 +1,4 @@
-//! Writes numbers, sizes and times for people.
+//! Human-readable formatting of numbers, sizes and times.
 
 use chrono::DateTime;
 use maud::{Markup, html};
@@ -50,7 +50,7 @@ fn formatted(at: Timestamp, format: &str) -> String {
     date.format(format).to_string()
 }
 
-/// The time of day if it was today, else the day, too. In UTC.
+/// A time in UTC, with the date unless it is today.
 pub fn time(at: Timestamp) -> Markup {
     let day = |at: Timestamp| at.0.div_euclid(24 * 60 * 60 * 1000);
     let format = match day(Timestamp::now()) - day(at) {
@@ -77,7 +77,7 @@ pub fn ago(at: Timestamp) -> String {
     }
 }
 
-/// The text as an id of HTML, which has no spaces.
+/// Encodes a name as an HTML id, which cannot contain spaces.
 pub fn id(kind: &str, name: &str) -> String {
     let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
     format!("{kind}-{name}")

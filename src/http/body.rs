@@ -1,4 +1,4 @@
-//! Bodies that must outlive those who read or write them.
+//! Request and response bodies that must outlive their handlers.
 
 use std::cell::RefCell;
 use std::pin::Pin;
@@ -18,10 +18,10 @@ use super::connections::Connection;
 /// The body of a request, shared with the server.
 pub type Shared = Rc<RefCell<dev::Payload>>;
 
-/// Shares a body that comes in chunks.
+/// Shares a chunked request body between the handler and the server.
 ///
-/// When its reader has dropped such a body, actix-http waits for its end without a limit. While the
-/// server still holds it, actix-http closes the connection instead.
+/// If the handler drops such a body, actix-http waits indefinitely for its end. While the server
+/// still holds it, actix-http closes the connection instead.
 pub async fn share(
     request: &HttpRequest,
     payload: Payload,
@@ -39,10 +39,10 @@ pub async fn share(
     Ok((Some(shared), payload))
 }
 
-/// The body of an answer that holds its guards until it is sent.
+/// A response body that holds guards until it has been sent.
 pub struct Guarded<T> {
     pub body: BoxBody,
-    /// Hears of each part that the client takes.
+    /// Marked as active each time the client reads a chunk.
     pub connection: Option<Arc<Connection>>,
     pub _guards: T,
 }

@@ -1,8 +1,8 @@
-//! Closes connections that are open but not used.
+//! Closes idle connections.
 //!
-//! actix-http closes a connection that sends nothing. But one byte of a next request that never
-//! comes stops its clock, and a client could hold every connection there is that way. So each
-//! connection is also watched here. One that takes a long answer is in use for as long as it gets on.
+//! actix-http closes a connection that sends nothing, but one byte of a next request cancels that
+//! timer, so a client could hold every connection open. Each connection is therefore also watched
+//! here. One that is receiving a large response counts as active while it makes progress.
 
 use std::any::Any;
 use std::net::{Shutdown, TcpStream};
@@ -17,16 +17,16 @@ use tokio_rustls::server::TlsStream;
 
 use crate::telemetry::metrics::Bound;
 
-/// How often idle connections are looked for.
+/// How often to check for idle connections.
 const ROUND: Duration = Duration::from_secs(1);
 
 /// An open connection.
 #[derive(Debug)]
 pub struct Connection {
     socket: TcpStream,
-    /// When the last request was served, or the client has taken the last part of an answer.
+    /// When the last request was served, or the client last read part of a response.
     used: Mutex<Instant>,
-    /// Requests that are being served, and long answers on their way.
+    /// Requests being served, including streaming responses.
     serving: AtomicUsize,
     open: Arc<AtomicUsize>,
 }
@@ -38,13 +38,13 @@ impl Drop for Connection {
 }
 
 impl Connection {
-    /// Keeps the connection open until the guard is dropped, however long an answer takes.
+    /// Keeps the connection open until the guard is dropped, however long the response takes.
     pub fn serve(self: &Arc<Self>) -> Serving {
         self.serving.fetch_add(1, Ordering::Relaxed);
         Serving(Arc::clone(self))
     }
 
-    /// Notes that the client takes an answer.
+    /// Resets the idle timer.
     pub fn get_on(&self) {
         *self.used.lock().unwrap_or_else(PoisonError::into_inner) = Instant::now();
     }
@@ -75,7 +75,7 @@ pub struct Connections {
 }
 
 impl Connections {
-    /// Allows `most` at a time.
+    /// Allows `max` connections at a time.
     pub fn new(most: usize) -> Self {
         Self {
             list: Arc::default(),
@@ -111,7 +111,7 @@ impl Connections {
         data.insert(connection);
     }
 
-    /// Closes connections that were not used for longer than `patience`, for ever.
+    /// Runs for ever, closing connections that have been idle for longer than `idle_timeout`.
     pub(super) async fn watch(self, patience: Duration) {
         let mut round = tokio::time::interval(ROUND);
         loop {
@@ -123,7 +123,7 @@ impl Connections {
                 };
                 let idle = connection.is_idle(patience);
                 if idle {
-                    let _ = connection.socket.shutdown(Shutdown::Both); // it may be closed already
+                    let _ = connection.socket.shutdown(Shutdown::Both); // it may already be closed
                 }
                 !idle
             });

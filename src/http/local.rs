@@ -1,4 +1,4 @@
-//! A Unix socket for the people of this machine, and who is at its other end.
+//! The Unix socket for local administration, authenticated by peer credentials.
 //!
 //! The kernel knows which user opened a connection, so no password is needed.
 
@@ -13,11 +13,11 @@ use actix_web::dev::Extensions;
 
 const ROOT: u32 = 0;
 
-/// Listens at `path`, where a killed process may have left its socket. The caller makes sure that
-/// no other process uses it.
+/// Listens at `path`, replacing a stale socket that a killed process left. The caller must ensure
+/// that no other process uses it.
 ///
 /// # Errors
-/// The path is too long for a socket, or no file can be made there.
+/// The path is too long for a socket, or the file cannot be created.
 pub fn listen(path: &Path) -> io::Result<UnixListener> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -35,7 +35,7 @@ pub struct LocalUser {
 }
 
 impl LocalUser {
-    /// Notes the user of a new connection; its requests find them in `data`.
+    /// Stores the peer of a new connection in `data`, where its requests find it.
     pub(super) fn note(io: &dyn Any, data: &mut Extensions) {
         if let Some(io) = io.downcast_ref::<actix_web::rt::net::UnixStream>() {
             let uid = io.peer_cred().ok().map(|peer| peer.uid());

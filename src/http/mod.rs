@@ -1,7 +1,7 @@
-//! The HTTP server: one port, or one Unix socket, that several services share.
+//! The HTTP server: one port or Unix socket shared by several services.
 //!
-//! Each service answers the paths that are its own, and none knows another. So the REST API, the
-//! metrics and whatever speaks another protocol over HTTP can be on one address.
+//! Each service handles its own paths and knows nothing of the others, so the REST API, the metrics
+//! and other protocols over HTTP can share one address.
 
 mod body;
 mod connections;
@@ -23,12 +23,12 @@ pub use connections::Connections;
 pub use local::LocalUser;
 pub use server::{Encryption, Listener, Server, Settings};
 
-/// A service that answers some paths of a [`Server`].
+/// A service that handles some paths of a [`Server`].
 ///
-/// To take the connection over, as WebSocket does, it answers 101 with a streaming body, and goes
-/// on reading the payload.
+/// To upgrade the connection, as WebSocket does, it responds with 101 and a streaming body, and
+/// keeps reading the payload.
 pub trait HttpService: Send + Sync {
-    /// Whether the path is one of its own. The first service that says so gets the request.
+    /// Whether the service handles this path. The first one that does gets the request.
     fn serves(&self, path: &str) -> bool;
 
     fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;

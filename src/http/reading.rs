@@ -1,4 +1,4 @@
-//! Reads the body of a request as a whole, within limits of size and time.
+//! Reads a whole request body, within size and time limits.
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use crate::telemetry::metrics::Bound;
 pub enum BodyError {
     TooLarge,
     TooLate,
-    /// The client sent no valid HTTP, or closed the connection.
+    /// The client sent invalid HTTP, or closed the connection.
     Broken,
 }
 
-/// Reads a body of at most `most` bytes. One that announces more is not read at all.
+/// Reads a body of at most `max_bytes`. If `Content-Length` is larger, nothing is read.
 ///
 /// # Errors
 /// See [`BodyError`].
@@ -39,7 +39,7 @@ pub async fn read(
     read_unannounced(payload, most, patience).await
 }
 
-/// Does the same without the head of the request.
+/// Like [`read`], without checking `Content-Length` first.
 ///
 /// # Errors
 /// See [`BodyError`].

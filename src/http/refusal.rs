@@ -1,19 +1,19 @@
-//! Says why a request was refused that no service has seen.
+//! Adds an explanation to the error responses that actix-http sends on its own.
 //!
-//! What the HTTP library cannot read it answers itself, with a status alone, and whoever gets that
-//! knows nothing. Services always say what is wrong, so an empty answer is one of the library's.
+//! actix-http rejects a request that it cannot parse with a bare status, which tells the client
+//! nothing. Services always explain their errors, so an empty response must come from the library.
 
-/// What the library writes behind the status of such an answer.
+/// What actix-http writes after the status line of such a response.
 const EMPTY: &[u8] = b"\r\ncontent-length: 0\r\n";
 
 const CAUSES: [(&str, &str); 3] = [
     (
         "HTTP/1.1 400 Bad Request",
-        "This is no valid HTTP request. Frequent causes are a space in the URL, and HTTPS at a port for HTTP.\n",
+        "This is not a valid HTTP request. Common causes are a space in the URL, or HTTPS sent to an HTTP port.\n",
     ),
     (
         "HTTP/1.1 408 Request Timeout",
-        "The head of the request has not come in time.\n",
+        "The request headers did not arrive in time.\n",
     ),
     (
         "HTTP/1.1 431 Request Header Fields Too Large",
@@ -21,7 +21,7 @@ const CAUSES: [(&str, &str); 3] = [
     ),
 ];
 
-/// The same answer with the cause, if it is one of the library's.
+/// The response with an explanatory body, if it is one of the library's.
 pub fn with_cause(answer: &[u8]) -> Option<Vec<u8>> {
     let is_this = |(status, _): &&(&str, &str)| answer.starts_with(status.as_bytes());
     let (status, cause) = CAUSES.iter().find(is_this)?;

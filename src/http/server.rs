@@ -1,5 +1,5 @@
-//! Listens on a port or a socket, within limits, and hands each request to the service whose path
-//! it is.
+//! Listens on a port or Unix socket, enforces limits, and routes each request to the service that
+//! handles its path.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -31,17 +31,18 @@ use crate::base::system;
 
 /// The name of the listener in logs.
 const NAME: &str = "http";
-/// How long a client may take to send the head of a request.
+/// How long a client may take to send the request headers.
 const HEAD_TIME: Duration = Duration::from_secs(10);
 /// How long a connection may take to close.
 const CLOSING_TIME: Duration = Duration::from_secs(1);
 
-/// How long a client may take to agree on TLS.
+/// How long a client may take for the TLS handshake.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(10);
-/// From how many bytes on an answer may take longer than others, as long as the client gets on.
+/// A response of at least this many bytes keeps its connection active as long as the client makes
+/// progress.
 const LONG: u64 = 64 * 1024;
 
-/// How long it takes at most until no more connections are accepted.
+/// How long the acceptor may need to stop accepting connections.
 const PAUSING: Duration = Duration::from_millis(10);
 
 /// The limits of a server.
@@ -50,19 +51,19 @@ pub struct Settings {
     /// Threads that serve requests.
     pub workers: usize,
     pub connections: Connections,
-    /// How long a connection is kept without a request. Zero closes it after each answer.
+    /// How long a connection is kept without a request. Zero closes it after each response.
     pub idle: Duration,
-    /// How long a request may take. A server that stops waits so long for the last ones.
+    /// The request timeout. A stopping server waits this long for requests in flight.
     pub request_time: Duration,
 }
 
-/// Gives the certificate for the next connection, since it may change.
+/// Returns the TLS acceptor for the next connection, since the certificate may be reloaded.
 pub type Encryption = Arc<dyn Fn() -> TlsAcceptor + Send + Sync>;
 
-/// Where a server gets its connections.
+/// Where a server accepts connections.
 pub enum Listener {
     Port(TcpListener),
-    /// The same with TLS.
+    /// A TCP port with TLS.
     Encrypted(TcpListener, Encryption),
     /// Requests find a [`LocalUser`] in the data of their connection.
     Socket(UnixListener),
@@ -90,7 +91,7 @@ pub struct Server {
 type Services = Vec<Arc<dyn HttpService>>;
 
 impl Server {
-    /// Serves on `listener`, on threads of its own. The first one is called `name`.
+    /// Serves `listener` on dedicated threads. The first one is called `name`.
     ///
     /// # Errors
     /// The listener cannot be used, or no thread can be started.
@@ -102,7 +103,7 @@ impl Server {
     ) -> io::Result<Self> {
         let listener = listener.into();
         let start = move || {
-            // A connection is idle when nothing can be under way on it any more.
+            // A connection is idle once every timeout that could apply to it has passed.
             let patience = settings.idle + settings.request_time + HEAD_TIME;
             let connections = settings.connections.clone();
             let server = listen(listener, services, settings)?;
@@ -113,10 +114,10 @@ impl Server {
         Ok(Self { handle, thread })
     }
 
-    /// Accepts no more connections, waits for the last answers, and ends.
+    /// Stops accepting connections, waits for responses in flight, and shuts down.
     pub async fn stop(self) {
-        // One that comes while the workers end would be lost, and logged as an error. The thread that
-        // accepts hears of the pause a moment later.
+        // A connection accepted while the workers shut down would be lost and logged as an error.
+        // The acceptor thread notices the pause with a short delay.
         self.handle.pause().await;
         tokio::time::sleep(PAUSING).await;
         self.handle.stop(true).await;
@@ -143,9 +144,9 @@ fn listen(listener: Listener, services: Services, settings: Settings) -> io::Res
     let server = match listener {
         Listener::Port(listener) => server.listen(NAME, listener, move || {
             let accept = async |io: TcpStream| {
-                // Else the last piece of an answer waits for the client to acknowledge the one
-                // before.
-                let _ = io.set_nodelay(true); // it is closed already
+                // Without `TCP_NODELAY`, the last segment of a response waits for the client to
+                // acknowledge the previous one.
+                let _ = io.set_nodelay(true); // fails only if already closed
                 let peer = io.peer_addr().ok();
                 Ok::<_, DispatchError>((Stream::new(io, peer), Protocol::Http1, peer))
             };
@@ -168,14 +169,14 @@ async fn encrypt(
     io: TcpStream,
     tls: TlsAcceptor,
 ) -> Result<Accepted<TlsStream<TcpStream>>, DispatchError> {
-    let _ = io.set_nodelay(true); // it is closed already
+    let _ = io.set_nodelay(true); // fails only if already closed
     let peer = io.peer_addr().ok();
     let io = timeout(HANDSHAKE_TIME, tls.accept(io)).await;
     let io = io.map_err(|_| DispatchError::SlowRequestTimeout)??;
     Ok((Stream::new(io, peer), Protocol::Http1, peer))
 }
 
-/// How the requests of all connections are served.
+/// The HTTP configuration shared by all connections.
 #[derive(Clone)]
 struct Http {
     services: Data<Services>,
@@ -184,7 +185,7 @@ struct Http {
     stopping: GracefulShutdownSignal,
 }
 
-/// What a connection is to actix: its bytes, its protocol and the address of the client.
+/// A connection as actix expects it: the stream, the protocol and the client's address.
 type Accepted<T> = (Stream<T>, Protocol, Option<SocketAddr>);
 
 impl Http {

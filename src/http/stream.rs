@@ -1,4 +1,4 @@
-//! The bytes of a connection as the HTTP parser gets them.
+//! A connection wrapper that rewrites bytes between the socket and the HTTP parser.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,15 +11,16 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::refusal;
 use super::target::Targets;
 
-/// A connection whose requests have legal targets, and whose refusals a cause.
+/// A connection that percent-encodes request targets and adds explanations to the parser's error
+/// responses.
 #[derive(Debug)]
 pub struct Stream<T> {
     pub io: T,
     targets: Targets,
-    /// Bytes that were escaped and had no room yet.
+    /// Escaped bytes that did not fit into the read buffer yet.
     waiting: Bytes,
     peer: Option<SocketAddr>,
-    /// What is left of a refusal.
+    /// The unwritten rest of an error response.
     refusal: Bytes,
 }
 
@@ -70,7 +71,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Stream<T> {
             let Some(refusal) = refusal::with_cause(bytes) else {
                 return Pin::new(&mut this.io).poll_write(cx, bytes);
             };
-            tracing::debug!(client = ?this.peer, "refused what is no valid HTTP request");
+            tracing::debug!(client = ?this.peer, "rejected an invalid HTTP request");
             this.refusal = refusal.into();
         }
         while !this.refusal.is_empty() {

@@ -1,32 +1,33 @@
-//! Escapes the letters that clients leave as they are in the target of a request.
+//! Percent-encodes characters that clients leave unescaped in the request target.
 //!
-//! Many programs send `?search=mü` in UTF-8, and Openfire reads it. The HTTP parser would refuse the
-//! request before any service sees it. So the bytes of a connection are followed from request to
-//! request, and what a URL cannot hold is percent-encoded. Whatever else comes stays as it is.
+//! Many clients send `?search=mü` in raw UTF-8, and Openfire accepts it. The HTTP parser would
+//! reject the request before any service sees it. So this module tracks request boundaries on a
+//! connection and percent-encodes the bytes that a URL cannot contain. Everything else passes
+//! through unchanged.
 
 use std::io::Write;
 
-/// How much of a line in a head is looked at, in bytes.
+/// How many bytes of a header line are examined.
 const LINE_MAX: usize = 64;
 
-/// Where in the requests of a connection the next byte is.
+/// Which part of a request the next byte belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place {
     Method,
     Target,
-    /// In the line of the target, behind it, or in a header.
+    /// In the rest of the request line, or in a header.
     Head,
-    /// In a body, or in a chunk with its end of line. So many bytes are left.
+    /// In a body, or in a chunk including its line ending, with this many bytes left.
     Body(u64),
     Chunk(u64),
     ChunkSize,
-    /// Behind the last chunk.
+    /// After the last chunk.
     Trailer,
-    /// Nobody knows where the next request begins. All that comes stays as it is.
+    /// The start of the next request is unknown, so all further bytes pass through unchanged.
     Lost,
 }
 
-/// What the head says about the body.
+/// The body length according to the headers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Length {
     None,
@@ -36,11 +37,11 @@ enum Length {
     Unknown,
 }
 
-/// Follows the requests of one connection.
+/// Tracks the request boundaries of one connection.
 #[derive(Debug)]
 pub struct Targets {
     place: Place,
-    /// The beginning of the method or the line.
+    /// The start of the current method or line.
     line: Vec<u8>,
     length: Length,
 }
@@ -56,7 +57,7 @@ impl Default for Targets {
 }
 
 impl Targets {
-    /// The bytes with every target escaped; `None` if they are right as they are.
+    /// The bytes with every target escaped; `None` if nothing needs escaping.
     pub fn escape(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
         let mut escaped = Vec::new();
         let (mut rest, mut kept) = (bytes, bytes);
@@ -74,7 +75,7 @@ impl Targets {
                 }
                 let before = kept.len() - behind.len() - 1;
                 escaped.extend_from_slice(kept.get(..before).unwrap_or_default());
-                let _ = write!(escaped, "%{byte:02X}"); // memory takes it
+                let _ = write!(escaped, "%{byte:02X}"); // writing to a Vec cannot fail
                 kept = behind;
                 continue;
             }
@@ -88,7 +89,7 @@ impl Targets {
         Some(escaped)
     }
 
-    /// Passes bytes that stay as they are. Returns how many, at least one.
+    /// Skips bytes that stay unchanged. Returns how many, at least one.
     fn pass(&mut self, bytes: &[u8]) -> usize {
         match self.place {
             Place::Target | Place::Lost => bytes.len(),
@@ -129,10 +130,10 @@ impl Targets {
         part.len() + usize::from(found.is_some())
     }
 
-    /// Where a line leads to. `is_cut` says that it may be longer.
+    /// The state after a line. `is_truncated` means that the line may have been longer.
     fn after(&mut self, line: &[u8], is_cut: bool) -> Place {
         match self.place {
-            // What follows CONNECT is no HTTP.
+            // What follows CONNECT is not HTTP.
             Place::Method if line == b"CONNECT" => Place::Lost,
             Place::Method => {
                 self.length = Length::None;
@@ -159,7 +160,7 @@ impl Targets {
     }
 }
 
-/// The length of the body, once this header is known.
+/// The body length after taking this header into account.
 fn length(header: &[u8], known: Length, is_cut: bool) -> Length {
     let Some((name, value)) = std::str::from_utf8(header)
         .ok()
@@ -193,7 +194,7 @@ fn ends_target(byte: u8) -> bool {
     matches!(byte, b' ' | b'\n')
 }
 
-/// Whether a URL cannot hold this byte, though people write it there.
+/// Whether this byte is illegal in a URL but commonly sent anyway.
 fn is_odd(byte: u8) -> bool {
     matches!(byte, b'"' | b'<' | b'>' | b'`' | 0x80..)
 }
@@ -202,7 +203,7 @@ fn is_odd(byte: u8) -> bool {
 mod tests {
     use super::*;
 
-    /// What becomes of these bytes, in pieces of every size.
+    /// Escapes the input, checking that every chunk size gives the same result.
     fn escaped(bytes: &str) -> String {
         let in_pieces = |size: usize| {
             let mut targets = Targets::default();
@@ -212,7 +213,7 @@ mod tests {
         };
         let whole = in_pieces(bytes.len());
         for size in 1..bytes.len() {
-            assert_eq!(in_pieces(size), whole, "pieces of {size}");
+            assert_eq!(in_pieces(size), whole, "chunks of {size}");
         }
         whole
     }

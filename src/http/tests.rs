@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::*;
 
-/// Takes connections over and sends everything back.
+/// Upgrades connections and echoes everything.
 struct Echo;
 
 impl HttpService for Echo {
@@ -23,7 +23,7 @@ impl HttpService for Echo {
     }
 }
 
-/// Answers every path with its name.
+/// Responds to every path with its name.
 struct Named(&'static str);
 
 impl HttpService for Named {
@@ -63,7 +63,7 @@ fn connect(address: SocketAddr, head: &str) -> TcpStream {
     stream
 }
 
-/// Reads until the text is there.
+/// Reads until the data ends with `end`.
 fn read_until(stream: &mut TcpStream, end: &str) -> String {
     let mut bytes = Vec::new();
     while !bytes.ends_with(end.as_bytes()) {
@@ -97,12 +97,12 @@ async fn what_is_no_http_request_is_refused_with_the_cause() {
         (
             "GET /a b HTTP/1.1",
             "400 Bad Request",
-            "no valid HTTP request",
+            "not a valid HTTP request",
         ),
         (
             "\u{16}\u{3}\u{1}",
             "400 Bad Request",
-            "no valid HTTP request",
+            "not a valid HTTP request",
         ),
         (
             &format!("GET / HTTP/1.1{}", "\r\nX: y".repeat(1000)),

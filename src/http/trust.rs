@@ -1,4 +1,4 @@
-//! The certificates that this program trusts when it is the client.
+//! The CA certificates for outgoing HTTPS requests.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use ureq::tls::{PemItem, RootCerts, TlsConfig, parse_pem};
 
 use crate::base::system::TRUSTED_CERTIFICATES;
 
-/// Trusts those in the file `ca`, or those of the system.
+/// Trusts the certificates in the file `ca`, or else the system's.
 ///
 /// # Errors
 /// There are none, or the file cannot be read.
@@ -15,7 +15,7 @@ pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
     let system = || TRUSTED_CERTIFICATES.map(Path::new).into_iter();
     let file = ca
         .or_else(|| system().find(|file| file.exists()))
-        .ok_or("this system has no certificates to trust")?;
+        .ok_or("no system CA bundle was found")?;
     let pem = std::fs::read(file).map_err(|error| format!("{}: {error}", file.display()))?;
     let certs: Vec<_> = parse_pem(&pem)
         .filter_map(|item| match item {
@@ -24,7 +24,7 @@ pub fn certificates(ca: Option<&Path>) -> Result<TlsConfig, String> {
         })
         .collect();
     if certs.is_empty() {
-        return Err(format!("{} has no certificate in PEM", file.display()));
+        return Err(format!("{} contains no PEM certificate", file.display()));
     }
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     Ok(TlsConfig::builder()

@@ -1,26 +1,26 @@
-//! What belongs to accounts, on its way out: nodes of publish-subscribe with their items by time, and
-//! then documents. A photo in a vCard must not hide the picture that its user has published.
+//! Emits account data in import order: PubSub nodes with their items by time, then documents. In
+//! this order a vCard photo does not replace an avatar that the user has published.
 
 use super::problem::Result;
 use super::spool::Spool;
 use crate::actions::import::line::{Item, Line, Node};
 
-/// When a line is full: how many items it has, and how many bytes of them.
+/// The maximum number of items in one line, and their maximum size in bytes.
 const ITEMS: usize = 100;
 const BYTES: usize = 256 << 10;
 
-/// What can be large, in the order in which it came.
+/// Potentially large documents, spooled in their original order.
 pub type Documents = Spool<(), Line>;
 
-/// Gives them away.
+/// Passes the documents to `take`.
 pub fn give(documents: Documents, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     documents.sorted()?.try_for_each(|document| take(document?))
 }
 
 pub struct Belongings {
-    /// Without their items.
+    /// The nodes, without their items.
     nodes: Vec<Node>,
-    /// By the number of the node, and the time.
+    /// Sorted by node number, then by time.
     items: Spool<(u64, i64), (u64, Item)>,
     documents: Documents,
 }
@@ -37,7 +37,7 @@ impl Belongings {
     /// Adds an item to the node with this number.
     pub fn item(&mut self, node: u64, item: &Item) -> Result<()> {
         let at = item.at.map_or(0, |at| at.0);
-        // The spool keeps no references.
+        // The spool serializes an owned value.
         Ok(self.items.push((node, at), &(node, item.clone()))?)
     }
 
@@ -45,7 +45,7 @@ impl Belongings {
         Ok(self.documents.push((), document)?)
     }
 
-    /// Gives everything away.
+    /// Passes all nodes and documents to `take`.
     pub fn give(self, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         let mut items = self.items.sorted()?.peekable();
         for (number, node) in (0..).zip(self.nodes) {

@@ -1,23 +1,23 @@
-//! Gives a dump to a cluster, in batches. The cluster may have got a part of it already.
+//! Sends a dump to a cluster in batches, skipping the messages that an earlier import has stored.
 
 use super::problem::Result;
 use super::{Dump, Wrap};
 use crate::actions::import::Done;
 use crate::actions::import::line::{Beginning, Ending, Line};
 
-/// When a batch goes off: how many lines it has, or about how many bytes.
+/// The maximum number of lines in a batch, and its approximate maximum size in bytes.
 const LINES: usize = 1_000;
 const BYTES: usize = 512 << 10;
 
-/// Lines that go together.
+/// The lines of one import request.
 pub struct Batch {
     pub lines: Vec<Line>,
-    /// How many messages were in the batches before.
+    /// The number of messages in earlier batches.
     pub before: u64,
 }
 
 impl Batch {
-    /// What is under way, for people. `total` is the number of all messages.
+    /// A progress message. `total` is the total number of messages.
     pub fn progress(&self, total: u64) -> String {
         match self.lines.last() {
             Some(Line::Message(_)) => format!("importing messages: {} of {total}", self.before),
@@ -41,7 +41,7 @@ struct Outbox<'s> {
 }
 
 impl Dump {
-    /// Gives everything to `send`, and tells what became of it.
+    /// Passes all batches to `send`, and returns the combined result.
     ///
     /// # Errors
     /// The dump has changed, or `send` fails.
@@ -82,8 +82,8 @@ impl Outbox<'_> {
                 return Ok(());
             }
         }
-        // The last lines may change the password of whoever sends them. So all the rest has to be
-        // there before, and they go together.
+        // The last lines may change the credentials of the importing client. So everything else is
+        // sent first, and they go in one batch.
         let is_last = matches!(line, Line::Property(_));
         let was_last = matches!(self.batch.lines.first(), Some(Line::Property(_)));
         let is_full = self.batch.lines.len() >= LINES || self.size + line.size() > BYTES;
@@ -129,7 +129,7 @@ mod tests {
         })
     }
 
-    /// What is said to be before each batch, and how many messages it has.
+    /// The message offset and the number of messages of each batch.
     fn batches(count: usize, known: u64) -> Vec<(u64, usize)> {
         let mut sent = Vec::new();
         let mut send = |batch: Batch| {

@@ -1,5 +1,5 @@
-//! A file as people really save it: packed, with a byte-order mark, in UTF-16, or with the line ends
-//! of Windows. Its readers get plain bytes.
+//! Normalizes an input file: decompresses gzip, strips a byte-order mark, decodes UTF-16 and
+//! converts CRLF line endings.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -11,18 +11,18 @@ const GZIP: &[u8] = &[0x1f, 0x8b];
 /// A gzip file can contain itself, so unpacking has to stop somewhere.
 const GZIP_LAYERS_MAX: usize = 8;
 
-/// What is in a file.
+/// The normalized contents of a file.
 pub struct Input {
     inner: Box<dyn BufRead>,
-    /// Whether lines end like those of Windows. `None` until the first one has ended.
+    /// Whether lines end with CRLF. `None` until the first line has ended.
     is_windows: Option<bool>,
-    /// A carriage return was the last byte that was looked at.
+    /// Whether the last byte read was a carriage return.
     has_return: bool,
 }
 
 impl Input {
     /// # Errors
-    /// The file cannot be read, or is packed and damaged.
+    /// The file cannot be read, or its compressed data is damaged.
     pub fn new(file: impl Read + 'static) -> io::Result<Self> {
         let mut inner: Box<dyn BufRead> = Box::new(BufReader::with_capacity(BUFFER, file));
         let mut layers = 0;
@@ -60,7 +60,7 @@ impl Input {
         })
     }
 
-    /// The first bytes, as many as one reading gives.
+    /// Peeks at the first bytes, as many as one read returns.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -69,7 +69,7 @@ impl Input {
     }
 }
 
-/// Leaves out the carriage returns before line ends, if the first line has one.
+/// Converts CRLF to LF if the first line ends with CRLF.
 impl Read for Input {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         if buf.is_empty() || (self.is_windows == Some(false) && !self.has_return) {
@@ -91,7 +91,7 @@ impl Read for Input {
                 if had_return && !(is_end && *self.is_windows.get_or_insert(true)) {
                     buf[written] = b'\r';
                     written += 1;
-                    continue; // with the same byte, which needs a place of its own
+                    continue; // retry the same byte: the buffer may be full
                 }
                 read += 1;
                 if byte == b'\r' {
@@ -112,7 +112,7 @@ impl Read for Input {
     }
 }
 
-/// A text in UTF-16 as UTF-8.
+/// Decodes UTF-16 to UTF-8.
 struct Decoded {
     inner: Box<dyn BufRead>,
     decoder: Decoder,

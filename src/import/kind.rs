@@ -1,5 +1,5 @@
-//! Finds out what kind of dump a file is, by its first bytes. What cannot be read gets an answer that
-//! says what to do instead.
+//! Detects the format of a dump from its first bytes. For an unsupported format, the error says
+//! what to do instead.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -13,46 +13,46 @@ use super::sql::Dialect;
 pub enum Kind {
     /// SQL. `is_mysql` is set for MySQL and MariaDB, where a backslash is an escape.
     Sql { is_mysql: bool },
-    /// The embedded database, whose `.script` this is.
+    /// Openfire's embedded database, with the path of its `.script` file.
     Embedded(PathBuf),
-    /// Accounts as XEP-0227 has them, in one file or in several.
+    /// XEP-0227, in one file or in several.
     Accounts,
 }
 
-/// How files begin that are no text, and what to do with them.
+/// The magic numbers of unsupported binary formats, each with advice.
 const OTHERS: [(&[u8], &str); 12] = [
     (
         b"PGDMP",
-        "is in PostgreSQL's own format: make text of it with pg_restore --file openfire.sql FILE",
+        "is in PostgreSQL's custom format: convert it to SQL with pg_restore --file openfire.sql FILE",
     ),
     (
         b"toc.dat\0",
-        "is in PostgreSQL's own format: make text of it with pg_restore --file openfire.sql FILE",
+        "is in PostgreSQL's tar format: convert it to SQL with pg_restore --file openfire.sql FILE",
     ),
     (b"PK\x03\x04", "is a ZIP archive: unpack it first"),
-    (b"\xfd7zXZ", "is packed: unpack it first with xz -d FILE"),
-    (b"BZh", "is packed: unpack it first with bzip2 -d FILE"),
+    (b"\xfd7zXZ", "is compressed: unpack it first with xz -d FILE"),
+    (b"BZh", "is compressed: unpack it first with bzip2 -d FILE"),
     (
         b"\x28\xb5\x2f\xfd",
-        "is packed: unpack it first with zstd -d FILE",
+        "is compressed: unpack it first with zstd -d FILE",
     ),
     (
         b"\x04\x22\x4d\x18",
-        "is packed: unpack it first with lz4 -d FILE",
+        "is compressed: unpack it first with lz4 -d FILE",
     ),
     (b"7z\xbc\xaf", "is a 7z archive: unpack it first"),
-    (b"HRTHBKUP", "is a backup of Hearth, for hearth restore"),
+    (b"HRTHBKUP", "is a Hearth backup: use hearth restore"),
     (b"age-encryption.org/", "is encrypted: decrypt it first"),
     (
         b"SQLite format 3",
-        "is a database of SQLite, which Openfire does not use",
+        "is an SQLite database, which Openfire does not use",
     ),
     (
         b"TAPE",
         "is a backup of SQL Server: restore it, and write a script with schema and data using Tasks > Generate Scripts in Management Studio",
     ),
 ];
-/// What a text with SQL has near its beginning.
+/// Strings that occur near the start of an SQL dump.
 const SQL: [&str; 8] = [
     "create table",
     "insert into",
@@ -66,7 +66,7 @@ const SQL: [&str; 8] = [
 
 impl Kind {
     /// # Errors
-    /// It is no dump that can be read.
+    /// The path is not a supported dump, or cannot be read.
     pub fn of(path: &Path) -> Result<Self> {
         let named =
             |why: &dyn std::fmt::Display| Problem::new(format!("{}: {why}", path.display()));
@@ -79,7 +79,7 @@ impl Kind {
         let says = |why: &str| Problem::new(format!("{} {why}", path.display()));
         if start.is_empty() {
             return Err(says(
-                "is empty: look whether the dump was made without an error",
+                "is empty: check that the dump was created without errors",
             ));
         }
         if let Some((_, why)) = OTHERS.iter().find(|(first, _)| start.starts_with(first)) {
@@ -98,13 +98,13 @@ impl Kind {
         }
         if text.starts_with("{tables,") {
             return Err(says(
-                "is a dump of ejabberd's own database: make XEP-0227 of it with ejabberdctl export_piefxis DIR",
+                "is a dump of ejabberd's own database: export it as XEP-0227 with ejabberdctl export_piefxis DIR",
             ));
         }
         let dialect = Dialect::detect(start);
         if dialect != Dialect::SqlServer && !SQL.iter().any(|words| text.contains(words)) {
             return Err(says(
-                "is no dump: pg_dump and mysqldump make one, and so does the folder embedded-db of Openfire",
+                "is not a database dump: create one with pg_dump or mysqldump, or use Openfire's embedded-db folder",
             ));
         }
         Ok(Self::Sql {
@@ -119,13 +119,13 @@ fn of_xml(text: &str) -> std::result::Result<Kind, &'static str> {
     }
     if text.contains("<openfire>") {
         return Err(
-            "was written by the plugin userImportExport, which puts the name of a user where it cannot read the password: make a dump of the database instead",
+            "was written by the plugin userImportExport, which writes the username in place of a password that it cannot read: make a dump of the database instead",
         );
     }
     if text.contains("<mysqldump") {
         return Err("is a dump in XML: make it again without --xml");
     }
-    Err("is XML of another kind: a dump of the database is needed, or XEP-0227")
+    Err("is in an unsupported XML format: use a database dump or XEP-0227")
 }
 
 fn of_folder(folder: &Path) -> Result<Kind> {
@@ -135,7 +135,7 @@ fn of_folder(folder: &Path) -> Result<Kind> {
     let has = |name: &str| folder.join(name).exists();
     if has("toc.dat") {
         return Err(Problem::new(format!(
-            "{} is a dump in PostgreSQL's own format: make text of it with pg_restore --file openfire.sql {0}",
+            "{} is a dump in PostgreSQL's directory format: convert it to SQL with pg_restore --file openfire.sql {0}",
             folder.display()
         )));
     }
@@ -152,22 +152,22 @@ fn of_folder(folder: &Path) -> Result<Kind> {
     let is_sql = |file: &Path| file.extension().is_some_and(|extension| extension == "sql");
     if places.iter().any(|place| is_sql(&place.path())) {
         return Err(Problem::new(format!(
-            "{} has a file for each table: make one of them with cat {0}/*.sql > openfire.sql",
+            "{} has a file for each table: concatenate them with cat {0}/*.sql > openfire.sql",
             folder.display()
         )));
     }
-    // Prosody writes the dots of a domain so.
+    // Prosody percent-encodes the dots of a domain.
     if places
         .iter()
         .any(|place| place.file_name().to_string_lossy().contains("%2e"))
     {
         return Err(Problem::new(format!(
-            "{} is the data of Prosody: make XEP-0227 of it with prosody-migrator",
+            "{} is a Prosody data directory: convert it to XEP-0227 with prosody-migrator",
             folder.display()
         )));
     }
     Err(Problem::new(format!(
-        "{} has neither openfire.script nor files of XEP-0227",
+        "{} has neither openfire.script nor XEP-0227 files",
         folder.display()
     )))
 }

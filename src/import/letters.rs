@@ -1,22 +1,22 @@
-//! Finds out whether the letters of a dump were changed on its way.
+//! Detects mojibake: text in a dump that was decoded with the wrong character encoding.
 //!
-//! PowerShell does that with `>`: it takes the bytes of the dump for letters of an old code page, so
-//! that `ü` becomes `├╝`. MySQL does it with a wrong character set.
+//! PowerShell causes it with `>`: it decodes the bytes of the dump in a legacy code page, so that
+//! `ü` becomes `├╝`. MySQL causes it with a wrong character set.
 
 use encoding_rs::{IBM866, WINDOWS_1252};
 
 use super::row::Row;
 
-/// What the upper 128 bytes are on machines in America, western Europe and central Europe.
+/// The upper 128 characters of code pages 437 (US), 850 (Western Europe) and 852 (Central Europe).
 const PAGES: [&str; 3] = [
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}",
     "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜø£Ø×ƒáíóúñÑªº¿®¬½¼¡«»░▒▓│┤ÁÂÀ©╣║╗╝¢¥┐└┴┬├─┼ãÃ╚╔╩╦╠═╬¤ðÐÊËÈıÍÎÏ┘┌█▄¦Ì▀ÓßÔÒõÕµþÞÚÛÙýÝ¯´\u{ad}±‗¾¶§÷¸°¨·¹³²■\u{a0}",
     "ÇüéâäůćçłëŐőîŹÄĆÉĹĺôöĽľŚśÖÜŤťŁ×čáíóúĄąŽžĘę¬źČş«»░▒▓│┤ÁÂĚŞ╣║╗╝Żż┐└┴┬├─┼Ăă╚╔╩╦╠═╬¤đĐĎËďŇÍÎě┘┌█▄ŢŮ▀ÓßÔŃńňŠšŔÚŕŰýÝţ´\u{ad}˝˛ˇ˘§÷¸°¨˙űŘř■\u{a0}",
 ];
-/// How many texts are enough to know.
+/// The number of non-ASCII values to sample.
 const ENOUGH: u32 = 10_000;
 
-/// Counts texts that are not ASCII.
+/// Counts intact and garbled non-ASCII values.
 #[derive(Default)]
 pub struct Letters {
     good: u32,
@@ -37,13 +37,14 @@ impl Letters {
         }
     }
 
-    /// Whether this has happened to most of them. People also show each other such letters.
+    /// Whether most values are garbled. A few may be, because users also quote mojibake in
+    /// messages.
     pub fn are_changed(&self) -> bool {
         self.changed > self.good
     }
 }
 
-/// Whether the letters of a text are UTF-8, if they are taken for bytes of a code page.
+/// Whether the text is valid UTF-8 when it is encoded in one of the code pages.
 fn is_changed(text: &str) -> bool {
     let known = [WINDOWS_1252, IBM866].into_iter().any(|page| {
         let (bytes, _, has_others) = page.encode(text);

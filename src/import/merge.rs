@@ -1,7 +1,7 @@
-//! Messages on their way out: by time, each once.
+//! Emits the messages of a dump in chronological order, without duplicates.
 //!
-//! Other servers have some messages twice: for each of the two users, or in the archive and among
-//! those that wait.
+//! Other servers store some messages twice: once for each of the two users, or both in the archive
+//! and as an offline message.
 
 use std::collections::VecDeque;
 
@@ -14,22 +14,22 @@ use crate::actions::import::line::{Line, Message};
 use crate::base::clock::Timestamp;
 use crate::state::audit::ImportId;
 
-/// Two copies of a message have times that differ by no more than that, in milliseconds.
+/// The maximum difference between the timestamps of two copies of a message, in milliseconds.
 const APART: i64 = 60_000;
-/// How many messages are compared with the next one.
+/// The maximum number of recent messages that each new message is compared with.
 const COMPARED: usize = 10_000;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Kept {
     pub message: Message,
-    /// What its copies have in common.
+    /// A hash that is equal for all copies of the message.
     pub same: [u8; 16],
-    /// Whether another user may have a copy of his own.
+    /// Whether the other user may have a separate copy.
     pub is_copied: bool,
 }
 
 impl Kept {
-    /// What copies have in common: the two users, and these texts.
+    /// Copies are identified by the two bare JIDs and by `texts`.
     pub fn new(message: Message, texts: &[&str], is_copied: bool) -> Self {
         let bare = |jid: &str| jid.split('/').next().unwrap_or_default().to_lowercase();
         let mut hash = Sha256::new();
@@ -56,10 +56,10 @@ impl Kept {
     }
 }
 
-/// Sorted by time, and then by what the other server has numbered them with.
+/// Sorted by time, then by the source server's sequence number.
 pub type Messages = Spool<(i64, i64), Kept>;
 
-/// Gives the messages away.
+/// Passes the deduplicated messages to `take`.
 pub fn give(messages: Messages, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
     let mut held: VecDeque<Kept> = VecDeque::new();
     for next in messages.sorted()? {
@@ -83,17 +83,17 @@ pub fn give(messages: Messages, take: &mut dyn FnMut(Line) -> Result<()>) -> Res
         .try_for_each(|one| take(Line::Message(one.message)))
 }
 
-/// Names all messages of a dump, in whatever order they stand in it.
+/// A digest of all messages of a dump that is independent of their order.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     sum: [u64; 4],
     count: u64,
-    /// When the first message was sent.
+    /// The time of the oldest message.
     pub oldest: Option<Timestamp>,
 }
 
 impl Tally {
-    /// Adds a message by the texts that make it up.
+    /// Adds a message, given as the strings that identify it.
     pub fn add<'t>(&mut self, at: Option<Timestamp>, texts: impl IntoIterator<Item = &'t str>) {
         self.oldest = self.oldest.into_iter().chain(at).min();
         let mut hash = Sha256::new();

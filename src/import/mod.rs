@@ -1,7 +1,8 @@
-//! Reads what other servers leave behind: dumps of Openfire's database, and XEP-0227.
+//! Reads data from other servers for migration: Openfire database dumps and XEP-0227 exports.
 //!
-//! A file is read twice. The first reading finds what there is, and what cannot come over; that is
-//! the report. The second one gives it away, line by line. So memory does not grow with the archive.
+//! A file is read twice. The first pass produces the report of what it contains and what cannot be
+//! migrated. The second pass streams it as import lines, so memory use does not grow with the
+//! archive.
 
 mod belongings;
 mod delivery;
@@ -43,27 +44,28 @@ pub use report::{Lines, Report, Section};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Sees the bytes of the file while they are read, to show how far the reading is.
+/// Wraps the file while it is read, for progress reporting.
 pub type Wrap<'w> = &'w dyn Fn(File) -> Box<dyn Read>;
 
-/// What whoever imports has decided.
+/// The options of an import.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     pub parts: Parts,
     /// Openfire's `conf/security.xml`, with the salt of the passwords.
     pub security: Option<SecurityFile>,
-    /// Whether programs go on to use the API with the same secret.
+    /// Whether to import the API access settings, so that API clients can keep using the same
+    /// secret.
     pub api_access: bool,
 }
 
-/// A dump that was read once.
+/// A dump after the first pass.
 pub struct Dump {
     pub report: Report,
     /// A digest of its messages.
     pub id: ImportId,
-    /// How many messages it has, at most.
+    /// An upper bound on the number of its messages.
     pub messages: u64,
-    /// When the first of them was sent.
+    /// The time of the oldest message.
     pub oldest: Option<Timestamp>,
     path: PathBuf,
     found: Found,
@@ -75,10 +77,10 @@ enum Found {
 }
 
 impl Dump {
-    /// Reads a dump, and changes nothing.
+    /// Runs the first pass over a dump. Nothing is changed.
     ///
     /// # Errors
-    /// It is none, or it is damaged. The text says what to do.
+    /// The file is not a supported dump, or is damaged. The message says what to do.
     pub fn read(path: &Path, options: Options, wrap: Wrap) -> Result<Self> {
         let kind = Kind::of(path)?;
         let found = match kind {
@@ -117,10 +119,10 @@ impl Dump {
         })
     }
 
-    /// Gives away all things, those that others need first. Messages come by time.
+    /// Passes all objects to `take`, dependencies first and messages in chronological order.
     ///
     /// # Errors
-    /// The dump has changed, or whoever takes the things fails.
+    /// The dump has changed since the first pass, or `take` fails.
     pub fn give(self, wrap: Wrap, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
         match self.found {
             Found::Openfire(openfire, kind) => openfire.give(&self.path, &kind, wrap, take),

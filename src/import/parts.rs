@@ -1,4 +1,4 @@
-//! The parts of an import, of which some can be left out.
+//! The parts of an import, which can be selected or skipped.
 
 use std::collections::BTreeSet;
 use std::str::FromStr;
@@ -7,15 +7,15 @@ use crate::actions::import::line::Line;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
-    /// Accounts with all that is theirs alone.
+    /// Accounts and their personal data.
     Users,
     Contacts,
     Groups,
-    /// Chat rooms and their services, and the nodes of publish-subscribe that are nobody's own.
+    /// Chat rooms, chat services, and the nodes of the PubSub service.
     Rooms,
-    /// Messages that their recipients have not got yet.
+    /// Offline messages.
     Messages,
-    /// Messages of the past.
+    /// Archived messages.
     History,
     Settings,
 }
@@ -44,12 +44,12 @@ impl FromStr for Part {
     }
 }
 
-/// The parts that are left out.
+/// A selection of parts, stored as the set of skipped ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Parts(BTreeSet<Part>);
 
 impl Parts {
-    /// If `only` names any, all others are left out.
+    /// If `only` is not empty, all other parts are skipped.
     pub fn new(only: &[Part], without: &[Part]) -> Self {
         let all = Part::ALL.iter().map(|(part, _)| *part);
         let is_out =
@@ -61,7 +61,7 @@ impl Parts {
         !self.0.contains(&part)
     }
 
-    /// Whether a thing belongs to a part that is wanted.
+    /// Whether a line belongs to a selected part.
     pub fn has_line(&self, line: &Line) -> bool {
         let part = match line {
             Line::Begin(_) | Line::End(_) => return true,

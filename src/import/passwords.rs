@@ -1,7 +1,8 @@
-//! Passwords of Openfire: some can be read back, with a key that is among its properties.
+//! Migrates Openfire's passwords. Some are encrypted with a key that is stored in its properties,
+//! and can be decrypted.
 //!
-//! The better keys are made here. So the nodes of the cluster never see a password, and have no more
-//! work than to store the keys.
+//! The upgraded SCRAM credentials are derived here, so the nodes of the cluster never see a
+//! password and only have to store the credentials.
 
 use std::thread;
 
@@ -19,27 +20,27 @@ use crate::base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Ve
 use crate::stream::Element;
 
 const BLOCK: usize = 8;
-/// How often the key is hashed with the salt of `security.xml`.
+/// The PBKDF2 iteration count for deriving a key with the salt in `security.xml`.
 const ROUNDS: u32 = 100_000;
-/// The key of properties where `security.xml` names none.
+/// The encryption key for properties if `security.xml` specifies none.
 const DEFAULT_KEY: &str = "Blowfish-CBC";
-/// How many rows show which of two keys is the right one.
+/// The number of rows tried to find out which of two keys is in use.
 const TRIED: usize = 20;
 
-/// What Openfire's `conf/security.xml` says of the encryption.
+/// The encryption settings in Openfire's `conf/security.xml`.
 #[derive(Clone, Debug, Default)]
 pub struct SecurityFile {
     salt: Option<Vec<u8>>,
-    /// The key of properties, encrypted.
+    /// The encryption key for properties, itself encrypted.
     key: Option<Secret>,
 }
 
 impl SecurityFile {
     /// # Errors
-    /// It is another file.
+    /// The text is not a `security.xml`.
     pub fn parse(text: &str) -> Result<Self> {
-        let wrong = || Problem::new("this is not the file conf/security.xml of an Openfire");
-        // Comments stand where the parser allows none.
+        let wrong = || Problem::new("this is not Openfire's conf/security.xml");
+        // The parser rejects comments, so they are removed first.
         let mut plain = String::new();
         let mut rest = text.trim_start_matches('\u{feff}');
         while let Some((before, comment)) = rest.split_once("<!--") {
@@ -63,15 +64,15 @@ impl SecurityFile {
     }
 }
 
-/// Opens what Openfire has encrypted.
+/// Decrypts values that Openfire has encrypted with Blowfish.
 #[derive(Default)]
 pub struct Opener {
-    /// The likely one first.
+    /// The candidate keys, most likely first.
     keys: Vec<Vec<u8>>,
 }
 
 impl Opener {
-    /// With a new installation the key is salted. Older passwords stay as they were.
+    /// New installations derive the key with a salt. Older passwords still use the unsalted key.
     pub fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
         let Some(key) = key else {
             return Self::default();
@@ -86,7 +87,7 @@ impl Opener {
         }
     }
 
-    /// For properties.
+    /// The decryptor for encrypted properties.
     pub fn of_properties(security: Option<&SecurityFile>) -> Self {
         let default = Self::new(Some(DEFAULT_KEY), security);
         let own = security.and_then(|security| security.key.as_ref());
@@ -97,7 +98,8 @@ impl Opener {
         }
     }
 
-    /// Puts the key first that fits the rows which also have keys of the password.
+    /// Moves to the front the key that decrypts a password to one that matches its SCRAM
+    /// credential.
     pub fn learn<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
         for (text, credential) in rows.take(TRIED) {
             let opens =
@@ -109,13 +111,13 @@ impl Opener {
         }
     }
 
-    /// What a text says, as far as anybody can tell.
+    /// Decrypts with the first key that yields valid padding and valid UTF-16.
     pub fn open(&self, text: &str) -> Option<String> {
         self.keys.iter().find_map(|key| decrypt(text, key))
     }
 }
 
-/// Openfire hashes a password as it is, without preparing it.
+/// Whether the password matches the credential. Openfire hashes passwords without SASLprep.
 fn fits(credential: &Credential, password: &str) -> bool {
     let hash = credential.hash();
     let (salt, rounds) = (credential.salt(), credential.iterations());
@@ -130,7 +132,7 @@ fn fits(credential: &Credential, password: &str) -> bool {
     hash.digest(&hash.hmac(&salted, b"Client Key")) == credential.stored_key()
 }
 
-/// Opens the hexadecimal text of an initial vector and what follows it.
+/// Decrypts hex text that consists of an initialization vector and the ciphertext.
 fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     let bytes = HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?;
     let (vector, encrypted) = bytes.split_at_checked(BLOCK)?;
@@ -157,7 +159,7 @@ fn decrypt(text: &str, key: &[u8]) -> Option<String> {
     String::from_utf16(&units).ok()
 }
 
-/// Keys as Openfire and XEP-0227 write them. Ejabberd encodes them twice.
+/// Parses a SCRAM credential as Openfire and XEP-0227 write it. Ejabberd applies Base64 twice.
 pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Option<Credential> {
     let decode = |text: &str| BASE64.decode(text.trim().as_bytes()).ok();
     let (mut salt, mut stored, mut server) = (decode(salt)?, decode(stored)?, decode(server)?);
@@ -169,15 +171,15 @@ pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Op
     Credential::new(&salt, iterations, &stored, &server).ok()
 }
 
-/// An account whose password may be readable.
+/// An account, with its plaintext password if that is recoverable.
 pub struct Person {
     pub account: Account,
     pub password: Option<Secret>,
 }
 
 impl Person {
-    /// Gives the account all keys that can be made of its password. Those that are there stay, as
-    /// long as clients that prepare their passwords can use them.
+    /// Derives all SCRAM credentials from the password. An existing credential is kept if it also
+    /// works for clients that apply SASLprep.
     fn strengthen(mut self, iterations: u32) -> Account {
         let Some(password) = &self.password else {
             return self.account;
@@ -185,9 +187,9 @@ impl Person {
         let password = password.expose();
         let old = self.account.credentials.first();
         if old.is_some_and(|old| !fits(old, password)) {
-            return self.account; // it was changed since
+            return self.account; // the password has changed since it was encrypted
         }
-        // The same salts each time, so that a second import finds the same keys.
+        // Deterministic salts, so that a second import derives the same credentials.
         let salt = |purpose: &str| -> [u8; 16] {
             let mut hash = Sha256::new();
             hash.update(purpose);
@@ -210,7 +212,7 @@ impl Person {
     }
 }
 
-/// Does the same for many, with all processors.
+/// Upgrades the credentials of many accounts, using all CPUs.
 pub fn strengthen(people: Vec<Person>, iterations: u32) -> Vec<Account> {
     let iterations = iterations.max(DEFAULT_ITERATIONS);
     if people.iter().all(|person| person.password.is_none()) {

@@ -73,7 +73,7 @@ impl PrivacyLists {
     }
 }
 
-/// Other servers accept items with the same order. Those apply in the sequence of the document.
+/// Other servers accept items with the same order. Such items apply in document order.
 fn read_items(list: &Element, what: &str, report: &mut Report) -> List {
     let mut items = Vec::new();
     for item in list.children() {

@@ -1,4 +1,4 @@
-//! Why a dump cannot be read. The text names the cause, and what to do.
+//! Errors in reading a dump. Each message gives the cause and says what to do.
 
 use std::io;
 
@@ -8,7 +8,7 @@ pub enum Problem {
     Dump(String),
     #[error(transparent)]
     File(#[from] io::Error),
-    /// The dump is good, but whoever takes it fails.
+    /// The dump is valid, but the consumer of its lines failed.
     #[error(transparent)]
     Taker(Box<dyn std::error::Error + Send + Sync>),
 }
@@ -18,17 +18,17 @@ impl Problem {
         Self::Dump(why.into())
     }
 
-    /// The dump ends too early.
+    /// The dump is truncated.
     pub fn cut(place: &str) -> Self {
         Self::Dump(format!(
-            "the dump is cut off {place}: make it again, and look whether the disk was full"
+            "the dump is cut off {place}: check that the disk is not full, and create it again"
         ))
     }
 
-    /// Something stands in the dump that no tool writes there.
+    /// The dump contains something that no dump tool writes.
     pub fn damaged(why: &str) -> Self {
         Self::Dump(format!(
-            "{why}, so the dump is damaged: make it again, and keep messages of the tool out of it"
+            "{why}, so the dump is damaged: create it again, without the tool's log messages in the file"
         ))
     }
 }

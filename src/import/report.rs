@@ -1,16 +1,16 @@
-//! What comes over, what does not and why, and what must be decided first.
+//! The migration report: what is imported, what is not and why, and what must be decided first.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 
 use serde_json::{Value, json};
 
-/// How many names a line has for people. JSON has all.
+/// The maximum number of names per line in the human-readable report. The JSON report has all.
 const NAMED: usize = 5;
-/// How many reasons people get.
+/// The maximum number of reasons in the human-readable report.
 const SHOWN: usize = 50;
 
-/// Reasons in the order in which they came, each with those that it is about.
+/// Reasons in insertion order, each with the objects that it applies to.
 #[derive(Clone, Debug, Default)]
 struct Notes {
     all: Vec<(String, BTreeSet<String>)>,
@@ -53,19 +53,19 @@ pub struct Remedy {
     pub accepts: fn(&str) -> bool,
 }
 
-/// A part of the report for people.
+/// A section of the human-readable report.
 pub struct Section {
     pub title: &'static str,
     pub lines: Lines,
 }
 
 pub enum Lines {
-    /// How many there are, and of what.
+    /// Counts, each with its label.
     Counts(Vec<(u64, String)>),
-    /// Names, and what is said of them.
+    /// Names, each with a note.
     Notes {
         shown: Vec<(String, String)>,
-        /// How many others there are.
+        /// The number of notes that are not shown.
         more: usize,
     },
 }
@@ -106,30 +106,30 @@ pub struct Report {
     /// Such as `Openfire (schema 38)`.
     pub server: String,
     pub domain: String,
-    /// How many things there are of each kind.
+    /// The number of objects of each kind.
     pub counts: BTreeMap<&'static str, u64>,
     /// How the passwords are stored.
     pub passwords: Passwords,
     lost: Notes,
     decisions: Notes,
-    /// By the reason of the decision.
+    /// The remedies, keyed by the reason of the decision that each clears.
     remedies: Vec<(&'static str, Remedy)>,
-    /// Whether it is about something that nobody wants to import.
+    /// Whether the current part is skipped, so that nothing is recorded.
     is_silent: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Passwords {
     pub readable: u64,
-    /// Accounts of which there are only keys.
+    /// Accounts that have only SCRAM credentials.
     pub keys: u64,
-    /// Of these: those that can only use SCRAM-SHA-1 until they get a new password.
+    /// The subset that can use only SCRAM-SHA-1 until they get a new password.
     pub weak: u64,
     pub none: Vec<String>,
 }
 
 impl Report {
-    /// Whether what follows belongs to the import. If not, the report does not have it.
+    /// Sets whether the data that follows is part of the import. If not, it is not recorded.
     pub fn heed(&mut self, is_wanted: bool) {
         self.is_silent = !is_wanted;
     }
@@ -140,14 +140,14 @@ impl Report {
         }
     }
 
-    /// Something does not come over, or not as it was.
+    /// Records that something is not imported, or is imported with changes.
     pub fn lose(&mut self, what: impl Into<String>, why: impl Into<String>) {
         if !self.is_silent {
             self.lost.add(what.into(), why.into());
         }
     }
 
-    /// Something must be decided before an import makes sense.
+    /// Records a decision that the operator must make before importing.
     pub fn decide(&mut self, what: impl Into<String>, why: impl Into<String>) {
         if !self.is_silent {
             self.decisions.add(what.into(), why.into());
@@ -199,14 +199,14 @@ impl Report {
         (!lines.is_empty()).then_some(Section { title, lines })
     }
 
-    /// What comes over, and what does not.
+    /// The sections on what is imported and what is not.
     pub fn sections(&self) -> impl Iterator<Item = Section> {
         let counts = self.counts.iter().filter(|(_, count)| **count > 0);
         let counts = counts.map(|(kind, count)| (*count, (*kind).to_owned()));
         let all = [
-            ("Comes over", Lines::Counts(counts.collect())),
+            ("Imported", Lines::Counts(counts.collect())),
             ("Passwords", Lines::Counts(self.passwords.counts())),
-            ("Does not come over, or not as it was", self.lost.lines()),
+            ("Not imported, or imported with changes", self.lost.lines()),
         ];
         let all = all.into_iter().filter(|(_, lines)| !lines.is_empty());
         all.map(|(title, lines)| Section { title, lines })
@@ -224,22 +224,22 @@ impl Passwords {
     fn counts(&self) -> Vec<(u64, String)> {
         let names = shortened(self.none.iter());
         let all = [
-            (self.readable + self.keys, "accounts keep theirs".to_owned()),
+            (self.readable + self.keys, "accounts keep their password".to_owned()),
             (
                 self.weak,
-                "of them go on with SCRAM-SHA-1 until they get a new password, or log in with PLAIN"
+                "of them are limited to SCRAM-SHA-1 until they get a new password or log in with PLAIN"
                     .to_owned(),
             ),
             (
                 self.none.len() as u64,
-                format!("have none, so nobody can log in there until they get one: {names}"),
+                format!("have no password and cannot log in until one is set: {names}"),
             ),
         ];
         all.into_iter().filter(|(count, _)| *count > 0).collect()
     }
 }
 
-/// For people.
+/// The human-readable report.
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(section) = self.to_decide() {
@@ -253,7 +253,8 @@ impl fmt::Display for Report {
     }
 }
 
-/// Names that other people chose must not move the cursor of a terminal.
+/// Joins the first few names. Control characters are replaced, so that user-supplied names cannot
+/// affect a terminal.
 fn shortened<'n>(names: impl ExactSizeIterator<Item = &'n String>) -> String {
     let more = names.len().saturating_sub(NAMED);
     let names: Vec<&str> = names.take(NAMED).map(String::as_str).collect();

@@ -1,13 +1,13 @@
-//! A row of a table, whatever kind of dump it comes from.
+//! A table row, independent of the dump format.
 //!
-//! Columns are found by name: old databases have them in another order than new ones.
+//! Columns are looked up by name, because old databases order them differently from new ones.
 
 use std::rc::Rc;
 
 use crate::base::clock::Timestamp;
 use crate::base::xml::is_allowed;
 
-/// The names of columns, in small letters.
+/// Column names, in lowercase.
 pub type Columns = Rc<[String]>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,13 +24,13 @@ impl Row {
         self.values.get(at)?.as_deref()
     }
 
-    /// The same, taken out of the row.
+    /// Like [`Row::text`], but moves the value out of the row.
     pub fn take(&mut self, column: &str) -> Option<String> {
         let at = self.columns.iter().position(|name| name == column)?;
         self.values.get_mut(at)?.take()
     }
 
-    /// A text that is needed; empty if there is none.
+    /// The text of a required column, or the empty string.
     pub fn name(&self, column: &str) -> &str {
         self.text(column).unwrap_or_default()
     }
@@ -39,19 +39,19 @@ impl Row {
         self.text(column)?.trim().parse().ok()
     }
 
-    /// Whether a number is not 0. Some databases have words for it.
+    /// Whether a flag is set: a non-zero number, or a database's literal for true.
     pub fn is_set(&self, column: &str) -> bool {
         let text = self.name(column).trim();
         matches!(text, "t" | "true" | "TRUE" | "\u{1}") || text.parse().is_ok_and(|n: i64| n != 0)
     }
 
-    /// A time in milliseconds, of which 0 is none.
+    /// A timestamp in milliseconds. Zero means none.
     pub fn time(&self, column: &str) -> Option<Timestamp> {
         self.number(column).filter(|time| *time > 0).map(Timestamp)
     }
 }
 
-/// A text without letters that XML cannot hold, and no longer than that.
+/// Removes characters that XML cannot contain, and truncates to `most` characters.
 pub fn fitting(text: &str, most: usize) -> String {
     let letters = text.chars().filter(|letter| is_allowed(*letter));
     letters.take(most).collect()

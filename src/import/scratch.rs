@@ -1,6 +1,7 @@
-//! Files for what does not fit into memory.
+//! Temporary files for data that does not fit in memory.
 //!
-//! They have no name, so nobody else can open them, and they are gone with the process.
+//! They are unlinked at once, so nothing else can open them, and they disappear when the process
+//! exits.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -9,7 +10,8 @@ use std::path::PathBuf;
 
 use crate::base::ids;
 
-/// A place for large files that is no memory.
+/// A directory for large temporary files. `/var/tmp` is preferred to `/tmp`, which is often in
+/// memory.
 pub fn folder() -> PathBuf {
     let chosen = std::env::var_os("TMPDIR").map(PathBuf::from);
     let places = [chosen, Some("/var/tmp".into())].into_iter().flatten();
@@ -20,7 +22,7 @@ pub fn folder() -> PathBuf {
 }
 
 /// # Errors
-/// Nothing can be written there.
+/// The directory is not writable.
 pub fn create() -> io::Result<File> {
     let name = ids::random_uuid().map_err(io::Error::other)?;
     let path = folder().join(format!(".hearth-import-{name}"));

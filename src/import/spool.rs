@@ -1,5 +1,5 @@
-//! Sorts more things than memory can hold: by and by they go to a file, sorted in parts, and come
-//! back in one order.
+//! An external merge sort for more data than fits in memory. Sorted runs are written to a temporary
+//! file and merged on reading.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -14,17 +14,17 @@ use serde::de::DeserializeOwned;
 
 use super::scratch;
 
-/// How many bytes are in memory before a part goes to the file.
+/// The number of buffered bytes at which a run is written to the file.
 const PART: usize = if cfg!(test) { 64 } else { 64 << 20 };
 const BUFFER: usize = 64 << 10;
 
-/// Things with a key. Those with the same key stay in the order in which they came.
+/// Values sorted by key. The sort is stable.
 pub struct Spool<K, T> {
     waiting: Vec<(K, u64, Vec<u8>)>,
     size: usize,
     count: u64,
     file: Option<File>,
-    /// Where the parts in the file begin and end.
+    /// The start and end offsets of the runs in the file.
     parts: Vec<(u64, u64)>,
     kind: PhantomData<T>,
 }
@@ -75,7 +75,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
         Ok(())
     }
 
-    /// All things, by key.
+    /// All values, sorted by key.
     ///
     /// # Errors
     /// The disk failed.
@@ -100,7 +100,7 @@ impl<K: Ord + Copy + Serialize + DeserializeOwned, T: Serialize + DeserializeOwn
     }
 }
 
-/// A part of the file. Several are read at once.
+/// A byte range of the file. Several are read concurrently.
 struct Slice {
     file: Arc<File>,
     at: u64,
@@ -143,13 +143,13 @@ impl<K: DeserializeOwned> Part<K> {
     }
 }
 
-/// A record, with the number of its part before the bytes.
+/// A record with the index of its run before the bytes, ordered for a min-heap.
 type First<K> = Reverse<(K, u64, usize, Vec<u8>)>;
 
-/// The things of a [`Spool`] in order.
+/// An iterator over the values of a [`Spool`] in sorted order.
 pub struct Sorted<K, T> {
     parts: Vec<Part<K>>,
-    /// The first record of each part, and which part that is.
+    /// The next record of each run.
     next: BinaryHeap<First<K>>,
     kind: PhantomData<T>,
 }

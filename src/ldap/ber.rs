@@ -7,20 +7,20 @@ pub const ENUMERATED: u8 = 0x0a;
 pub const SEQUENCE: u8 = 0x30;
 pub const SET: u8 = 0x31;
 
-/// How many bytes a length can have.
+/// The maximum size of a length field, in bytes.
 const LENGTH_MAX: usize = 4;
 
-/// These bytes are no element.
+/// The bytes are not a valid BER element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Malformed;
 
-/// The tag of the first element, and where its contents are. `None` if the bytes end before that is
-/// known.
+/// The tag of the first element, and the start and end of its contents. `None` if the header is
+/// incomplete.
 fn header(bytes: &[u8]) -> Result<Option<(u8, usize, usize)>, Malformed> {
     let [tag, length, rest @ ..] = bytes else {
         return Ok(None);
     };
-    // Tags of several bytes are not used.
+    // LDAP does not use multi-byte tags.
     if tag & 0x1f == 0x1f {
         return Err(Malformed);
     }
@@ -41,7 +41,7 @@ fn header(bytes: &[u8]) -> Result<Option<(u8, usize, usize)>, Malformed> {
     Ok(Some((*tag, from, from + length)))
 }
 
-/// How many bytes the first element has, as soon as that is known.
+/// The total size of the first element, once its header is complete.
 pub fn length(bytes: &[u8]) -> Result<Option<usize>, Malformed> {
     Ok(header(bytes)?.map(|(_, _, to)| to))
 }
@@ -51,7 +51,7 @@ pub fn length(bytes: &[u8]) -> Result<Option<usize>, Malformed> {
 pub struct Reader<'b>(pub &'b [u8]);
 
 impl<'b> Reader<'b> {
-    /// The next element: its tag and contents. `None` behind the last one.
+    /// The tag and contents of the next element. `None` after the last one.
     pub fn next(&mut self) -> Result<Option<(u8, &'b [u8])>, Malformed> {
         if self.0.is_empty() {
             return Ok(None);
@@ -70,13 +70,13 @@ impl<'b> Reader<'b> {
         }
     }
 
-    /// A text. What is no UTF-8 in it is replaced.
+    /// Reads a string, replacing invalid UTF-8.
     pub fn text(&mut self) -> Result<String, Malformed> {
         self.take(OCTETS)
             .map(|text| String::from_utf8_lossy(text).into_owned())
     }
 
-    /// A number that is not negative.
+    /// Reads a non-negative integer.
     pub fn number(&mut self, tag: u8) -> Result<u32, Malformed> {
         match self.take(tag)? {
             [] => Err(Malformed),
@@ -89,7 +89,7 @@ impl<'b> Reader<'b> {
     }
 }
 
-/// An element with these contents.
+/// Encodes an element with these contents.
 pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
     let length = contents.len();
     let mut bytes = vec![tag];
@@ -98,7 +98,7 @@ pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
         _ => {
             let long = length.to_be_bytes();
             let digits: Vec<u8> = long.into_iter().skip_while(|byte| *byte == 0).collect();
-            // A usize has at most eight.
+            // A usize has at most eight bytes.
             bytes.push(0x80 | u8::try_from(digits.len()).unwrap_or(0x7f));
             bytes.extend(digits);
         }
@@ -107,7 +107,7 @@ pub fn element(tag: u8, contents: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// An element that consists of others.
+/// Encodes a constructed element.
 pub fn group(tag: u8, parts: &[Vec<u8>]) -> Vec<u8> {
     element(tag, &parts.concat())
 }

@@ -1,4 +1,4 @@
-//! A connection to a directory server, for one operation after another.
+//! A connection to an LDAP server, with one operation at a time.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -15,31 +15,31 @@ use tokio_rustls::TlsConnector;
 use super::message::{self, Response, SearchRequest};
 use super::{Entry, LdapError, ber, filter};
 
-/// The largest answer that is read. An entry with a photo has some hundred kilobytes, and a group
-/// with 100,000 people some megabytes.
+/// The largest response that is accepted. An entry with a photo is a few hundred kilobytes, and a
+/// group with 100,000 members a few megabytes.
 const ANSWER_MAX: usize = 64 << 20;
 
 type Result<T> = std::result::Result<T, LdapError>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Security {
-    /// TLS from the first byte.
+    /// Direct TLS (LDAPS).
     Tls,
-    /// TLS after a request for it.
+    /// Upgrade to TLS with StartTLS.
     StartTls,
-    /// None. That is for servers on this machine alone.
+    /// No encryption. Only for servers on this machine.
     Plain,
 }
 
-/// Where a directory server is, and how to speak with it.
+/// The address of an LDAP server, and how to connect to it.
 #[derive(Clone, Debug)]
 pub struct Server {
     pub host: String,
     pub port: u16,
     pub security: Security,
-    /// How long a connection may take.
+    /// How long connecting may take.
     pub connect_time: Duration,
-    /// How long an answer may take.
+    /// How long a response may take.
     pub answer_time: Duration,
 }
 
@@ -50,28 +50,28 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 pub struct Connection {
     stream: Box<dyn Stream>,
     read: BytesMut,
-    /// The number of the last request.
+    /// The message id of the last request.
     last: u32,
     answer_time: Duration,
     /// The address of the server.
     pub peer: IpAddr,
 }
 
-/// What is looked for.
+/// The parameters of a search.
 #[derive(Clone, Debug)]
 pub struct Search<'s> {
     pub base: &'s str,
-    /// 0: the entry itself, 1: those right below it, 2: all below it.
+    /// 0: the base entry, 1: its direct children, 2: the whole subtree.
     pub scope: u32,
     pub filter: &'s str,
     pub attributes: Vec<String>,
-    /// How many entries come at a time.
+    /// The page size.
     pub page: u32,
 }
 
 impl Connection {
     /// # Errors
-    /// The server cannot be reached, or its certificate is not to be trusted.
+    /// The server cannot be reached, or its certificate is not trusted.
     pub async fn open(server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
         let opened = Self::open_patiently(server, tls);
         let opened = timeout(server.connect_time + server.answer_time, opened).await;
@@ -84,7 +84,7 @@ impl Connection {
         let tcp = connected.map_err(|_| LdapError::Silent)?;
         let tcp = tcp.map_err(LdapError::Connection)?;
         let peer = tcp.peer_addr().map_err(LdapError::Connection)?.ip();
-        let _ = tcp.set_nodelay(true); // only slower without
+        let _ = tcp.set_nodelay(true); // only an optimisation
         let mut plain = Connection::new(Box::new(tcp), peer, server);
         match server.security {
             Security::Plain => return Ok(plain),
@@ -109,14 +109,14 @@ impl Connection {
         let id = self.last;
         self.ask(&message::start_tls(id)).await?;
         self.succeed(id).await?;
-        // Whatever came behind the answer was not protected.
+        // Bytes that followed the StartTLS response arrived in plain text and must not be trusted.
         match self.read.is_empty() {
             true => Ok(()),
             false => Err(LdapError::Malformed),
         }
     }
 
-    /// Goes on with TLS.
+    /// Performs the TLS handshake.
     async fn secure(self, server: &Server, tls: &Arc<ClientConfig>) -> Result<Self> {
         let name = ServerName::try_from(server.host.clone());
         let name = name.map_err(|why| LdapError::Tls(why.to_string()))?;
@@ -136,7 +136,7 @@ impl Connection {
             .map_err(LdapError::Connection)
     }
 
-    /// The next answer to this request.
+    /// Reads the next response to the request with this id.
     async fn answer(&mut self, id: u32) -> Result<Response> {
         loop {
             let whole = ber::length(&self.read)?;
@@ -147,7 +147,7 @@ impl Connection {
                 let (of, answer) = message::read(&self.read.split_to(length))?;
                 match (of, answer) {
                     (of, answer) if of == id => return Ok(answer),
-                    // The server says goodbye (RFC 4511 §4.4.1).
+                    // Notice of disconnection (RFC 4511 §4.4.1).
                     (0, Response::Done { outcome, .. }) => return Err(LdapError::Refused(outcome)),
                     _ => continue,
                 }
@@ -169,8 +169,8 @@ impl Connection {
         }
     }
 
-    /// Logs in. Servers take a name without a password for nobody, and say yes: so do not ask that of
-    /// people.
+    /// Performs a simple bind. Servers treat a DN with an empty password as an anonymous bind and
+    /// report success, so never pass a user's empty password.
     ///
     /// # Errors
     /// [`LdapError::Refused`] if the password is wrong.
@@ -181,10 +181,10 @@ impl Connection {
         self.succeed(id).await
     }
 
-    /// Looks for entries.
+    /// Starts a search.
     ///
     /// # Errors
-    /// The filter is none, or the server cannot be reached.
+    /// The filter is invalid, or the server cannot be reached.
     pub async fn search(&mut self, search: Search<'_>) -> Result<Results<'_>> {
         let text = search.filter;
         let request = SearchRequest {
@@ -216,7 +216,7 @@ impl std::fmt::Debug for Connection {
 /// How many continuation references of a search are kept.
 const REFERENCES_MAX: usize = 16;
 
-/// What a search finds, entry by entry. The next page is asked for when it is needed.
+/// The results of a search, entry by entry. The next page is requested on demand.
 #[derive(Debug)]
 pub struct Results<'c> {
     connection: &'c mut Connection,
@@ -227,10 +227,10 @@ pub struct Results<'c> {
 }
 
 impl Results<'_> {
-    /// The next entry; `None` behind the last one.
+    /// The next entry; `None` after the last one.
     ///
     /// # Errors
-    /// The server did not give all entries.
+    /// The server did not return all entries.
     pub async fn next(&mut self) -> Result<Option<Entry>> {
         while !self.is_over {
             match self.connection.answer(self.connection.last).await? {
@@ -267,8 +267,8 @@ mod tests {
     use super::*;
     use crate::ldap::trusting;
 
-    /// What a client says of a server at `localhost` whose certificate is for this name and ends with
-    /// this year.
+    /// The result of connecting to a server at `localhost` whose certificate is for `name` and
+    /// expires at the end of `year`.
     async fn said(name: &str, year: i32, is_trusted: bool) -> String {
         let certify = |name: &str, year| {
             let key = KeyPair::generate().unwrap();
@@ -323,7 +323,7 @@ mod tests {
                 "localhost",
                 2999,
                 false,
-                "its certificate was issued by nobody whom this node trusts",
+                "its certificate was not issued by a CA that this node trusts",
             ),
         ] {
             assert_eq!(said(name, year, is_trusted).await, says);

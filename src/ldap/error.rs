@@ -1,4 +1,4 @@
-//! Why a directory server does not do what it is asked for, in words for operators.
+//! LDAP errors, worded for operators.
 
 use std::io;
 
@@ -12,20 +12,20 @@ use super::filter::BadFilter;
 pub enum LdapError {
     #[error("no connection: {0}")]
     Connection(io::Error),
-    #[error("no answer in time")]
+    #[error("the request timed out")]
     Silent,
-    /// The server shows a certificate that nobody should trust.
+    /// The server's certificate failed verification.
     #[error("its certificate {0}")]
     Certificate(String),
     #[error("no TLS: {0}")]
     Tls(String),
-    #[error("what it answers is no LDAP")]
+    #[error("its response is not valid LDAP")]
     Malformed,
-    #[error("an answer is too large")]
+    #[error("a response is too large")]
     TooLarge,
     #[error("not a search filter: {0}")]
     Filter(String),
-    /// It answers, but says no.
+    /// The server responded with an error result.
     #[error("{0}")]
     Refused(Outcome),
 }
@@ -50,7 +50,7 @@ impl LdapError {
         move |BadFilter| Self::Filter(text.to_owned())
     }
 
-    /// Why a handshake failed.
+    /// Classifies a TLS handshake error.
     pub(super) fn of_handshake(error: io::Error) -> Self {
         let inner = error.get_ref().and_then(|inner| inner.downcast_ref());
         let Some(rustls::Error::InvalidCertificate(why)) = inner else {
@@ -69,7 +69,7 @@ impl LdapError {
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "is for another name".into()
             }
-            CertificateError::UnknownIssuer => "was issued by nobody whom this node trusts".into(),
+            CertificateError::UnknownIssuer => "was not issued by a CA that this node trusts".into(),
             why if why.to_string().contains("CaUsedAsEndEntity") => {
                 "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
             }

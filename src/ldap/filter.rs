@@ -1,4 +1,4 @@
-//! Search filters: the text that people write (RFC 4515) becomes what the protocol sends.
+//! Encodes search filters from their string form (RFC 4515) to BER.
 
 use std::fmt::Write;
 
@@ -18,19 +18,19 @@ const EXTENSIBLE: u8 = 0xa9;
 /// How deep filters can be nested.
 const DEPTH_MAX: usize = 32;
 
-/// The text is no filter.
+/// The string is not a valid filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadFilter;
 
 type Result<T> = std::result::Result<T, BadFilter>;
 
-/// A value as it stands in a filter, so that it means nothing but itself (RFC 4515 §3).
+/// Escapes a value for a filter, so that it is matched literally (RFC 4515 §3).
 pub fn escape(value: &str) -> String {
     let mut escaped = String::with_capacity(value.len());
     for c in value.chars() {
         match c {
             '*' | '(' | ')' | '\\' | '\0' => {
-                let _ = write!(escaped, "\\{:02x}", u32::from(c)); // a text takes everything
+                let _ = write!(escaped, "\\{:02x}", u32::from(c)); // writing to a String cannot fail
             }
             c => escaped.push(c),
         }
@@ -42,7 +42,7 @@ pub fn is_filter(text: &str) -> bool {
     encode(text).is_ok()
 }
 
-/// The filter as the protocol sends it.
+/// Encodes a filter as BER.
 pub fn encode(text: &str) -> Result<Vec<u8>> {
     let mut parser = Parser { rest: text.trim() };
     let filter = parser.filter(0)?;
@@ -128,7 +128,7 @@ fn compared(tag: u8, name: &str, value: &[u8]) -> Result<Vec<u8>> {
     Ok(ber::group(tag, &[name, ber::element(OCTETS, value)]))
 }
 
-/// `ann*müller*x`: a beginning, parts in any number, and an end.
+/// A substring filter such as `ann*müller*x`: `initial`, any number of `any` parts, and `final`.
 fn substrings(name: &str, value: &str) -> Result<Vec<u8>> {
     let last = value.matches('*').count();
     let mut parts = Vec::new();
@@ -152,7 +152,8 @@ fn substrings(name: &str, value: &str) -> Result<Vec<u8>> {
     }
 }
 
-/// `memberOf:1.2.840.113556.1.4.1941:=…`: by a rule, and by the parts of the DN, too (`:dn`).
+/// An extensible match such as `memberOf:1.2.840.113556.1.4.1941:=…`, with a matching rule and
+/// optionally `:dn`.
 fn extensible(given: &str, value: &str) -> Result<Vec<u8>> {
     let mut parts = given.split(':');
     let name = parts.next().unwrap_or_default();
@@ -179,7 +180,7 @@ fn extensible(given: &str, value: &str) -> Result<Vec<u8>> {
     Ok(ber::group(EXTENSIBLE, &fields))
 }
 
-/// The bytes that a value stands for.
+/// Decodes the escape sequences in a value.
 fn unescaped(value: &str) -> Result<Vec<u8>> {
     let mut bytes = Vec::with_capacity(value.len());
     let mut rest = value.bytes();
@@ -248,7 +249,7 @@ mod tests {
     }
 
     proptest! {
-        /// Nobody can change a filter by his name.
+        /// A username cannot inject filter syntax.
         #[test]
         fn an_escaped_value_is_only_a_value(value in "\\PC{0,9}|[()*&|!\\\\a\u{0}]{1,9}") {
             let filter = encode(&format!("(uid={})", escape(&value)));

@@ -1,4 +1,4 @@
-//! The messages of the protocol that are needed here (RFC 4511 §4).
+//! Encodes and decodes the LDAP messages that Hearth uses (RFC 4511 §4).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,20 +15,20 @@ const REFERENCE: u8 = 0x73;
 const EXTENDED: u8 = 0x77;
 const EXTENSION_DONE: u8 = 0x78;
 const CONTROLS: u8 = 0xa0;
-/// A password in a bind, and the name of an extension.
+/// Context-specific tag 0: the password of a simple bind, or the name of an extended request.
 const FIRST: u8 = 0x80;
 
 const VERSION: u32 = 3;
 const START_TLS: &str = "1.3.6.1.4.1.1466.20037";
-/// Pages (RFC 2696).
+/// The paged results control (RFC 2696).
 const PAGES: &str = "1.2.840.113556.1.4.319";
 
-/// Something in the directory.
+/// A directory entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Entry {
     /// Its distinguished name.
     pub dn: String,
-    /// By name, in small letters.
+    /// Values by lower-case attribute name.
     pub attributes: BTreeMap<String, Vec<Vec<u8>>>,
 }
 
@@ -38,23 +38,24 @@ impl Entry {
         values.map_or(&[], Vec::as_slice)
     }
 
-    /// The first value, if it is a text and not blank.
+    /// The first value, if it is valid UTF-8 and not blank.
     pub fn text(&self, name: &str) -> Option<&str> {
         let text = std::str::from_utf8(self.values(name).first()?).ok()?;
         Some(text.trim()).filter(|text| !text.is_empty())
     }
 }
 
-/// How an operation ended (RFC 4511 §4.1.9).
+/// The result of an operation (RFC 4511 §4.1.9).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     pub code: u32,
-    /// What the server says, for people.
+    /// The server's diagnostic message.
     pub text: String,
 }
 
 impl Outcome {
-    /// Whether the server only cannot answer now, or not in this way.
+    /// Whether the code reports a temporary or server-specific failure, rather than a verdict on
+    /// the request.
     pub fn is_trouble(&self) -> bool {
         matches!(self.code, 1 | 2 | 3 | 7 | 8 | 11 | 13 | 51 | 52 | 80)
     }
@@ -104,11 +105,11 @@ impl fmt::Display for Outcome {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Response {
     Entry(Entry),
-    /// There may be more at another server. This is the first of its URLs.
+    /// A continuation reference: another server may have more entries. Holds its first URL.
     Reference(String),
     Done {
         outcome: Outcome,
-        /// Names the next page. Empty if there is none.
+        /// The cookie for the next page. Empty after the last page.
         cookie: Vec<u8>,
     },
 }
@@ -134,16 +135,16 @@ pub fn start_tls(id: u32) -> Vec<u8> {
 #[derive(Clone, Debug)]
 pub struct SearchRequest {
     pub base: String,
-    /// 0: the entry itself, 1: those right below it, 2: all below it.
+    /// 0: the base entry, 1: its direct children, 2: the whole subtree.
     pub scope: u32,
-    /// Encoded.
+    /// The BER-encoded filter.
     pub filter: Vec<u8>,
     pub attributes: Vec<String>,
-    /// How many entries come at a time.
+    /// The page size.
     pub page: u32,
 }
 
-/// Asks for the page that the cookie names.
+/// Encodes a search request for the page that the cookie identifies.
 pub fn search(id: u32, search: &SearchRequest, cookie: &[u8]) -> Vec<u8> {
     const NEVER_DEREFERENCED: u32 = 0;
     const UNLIMITED: u32 = 0;
@@ -172,7 +173,7 @@ pub fn search(id: u32, search: &SearchRequest, cookie: &[u8]) -> Vec<u8> {
     message(id, ber::group(SEARCH, &parts), Some(controls))
 }
 
-/// Reads a message: the number of the request that it answers, and the answer.
+/// Decodes a message into its message id and response.
 pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
     let mut message = Reader(Reader(bytes).take(SEQUENCE)?);
     let id = message.number(INTEGER)?;
@@ -185,7 +186,7 @@ pub fn read(bytes: &[u8]) -> Result<(u32, Response), LdapError> {
             outcome: Outcome {
                 code: operation.number(ENUMERATED)?,
                 text: {
-                    operation.take(OCTETS)?; // how far the name was known
+                    operation.take(OCTETS)?; // matchedDN
                     operation.text()?
                 },
             },
@@ -214,7 +215,7 @@ fn entry(mut operation: Reader<'_>) -> Result<Entry, Malformed> {
     Ok(entry)
 }
 
-/// What the controls behind an operation say of the next page.
+/// Extracts the cookie of the paged results control from the controls after an operation.
 fn cookie(mut rest: Reader<'_>) -> Result<Vec<u8>, Malformed> {
     let Some((CONTROLS, controls)) = rest.next()? else {
         return Ok(Vec::new());
@@ -228,7 +229,7 @@ fn cookie(mut rest: Reader<'_>) -> Result<Vec<u8>, Malformed> {
         while let Some((tag, value)) = control.next()? {
             if tag == OCTETS {
                 let mut page = Reader(Reader(value).take(SEQUENCE)?);
-                page.take(INTEGER)?; // a guess at the number of all entries
+                page.take(INTEGER)?; // estimated total size
                 return Ok(page.take(OCTETS)?.to_vec());
             }
         }

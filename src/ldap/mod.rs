@@ -1,6 +1,6 @@
-//! Speaks LDAP (RFC 4511) with a directory server: TLS, simple binds, and searches in pages.
+//! A minimal LDAP client (RFC 4511): TLS, simple binds and paged searches.
 //!
-//! It is small, so that nothing that a server sends can end the process or fill its memory.
+//! It is kept small so that no server response can crash the process or exhaust its memory.
 
 pub mod ber;
 mod connection;

@@ -1,4 +1,4 @@
-//! Which certificates of directory servers are trusted.
+//! The TLS client configuration for LDAP servers.
 
 use std::io;
 use std::path::Path;
@@ -11,21 +11,21 @@ use rustls::{ClientConfig, RootCertStore, version};
 
 use crate::base::system::TRUSTED_CERTIFICATES;
 
-/// Trusts the certificates in this file, or else those of the system.
+/// Trusts the CA certificates in this file, or else the system's.
 ///
 /// # Errors
-/// There are none, or they cannot be read. The text names the file.
+/// There are none, or they cannot be read. The message names the file.
 pub fn trusting(file: Option<&Path>) -> io::Result<Arc<ClientConfig>> {
     let mut system = TRUSTED_CERTIFICATES.iter().map(Path::new);
     let file = file.or_else(|| system.find(|file| file.exists()));
     let file = file.ok_or_else(|| {
-        let why = "this system has no certificates to trust; name a file with directory.ca in the configuration";
+        let why = "no system CA bundle was found; set directory.ca in the configuration";
         io::Error::other(why)
     })?;
     let named = |why: String| io::Error::other(format!("{}: {why}", file.display()));
     let mut roots = RootCertStore::empty();
     let certificates = CertificateDer::pem_file_iter(file).map_err(|why| named(why.to_string()))?;
-    // Some that systems have are too odd for the library.
+    // System bundles contain some certificates that rustls cannot parse; those are skipped.
     let (known, _) = roots.add_parsable_certificates(certificates.filter_map(Result::ok));
     if known == 0 {
         return Err(named("no certificate in PEM".into()));

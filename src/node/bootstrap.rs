@@ -1,7 +1,7 @@
-//! Fills a new data directory with an administrator, the API secret and the domain.
+//! Bootstraps a new data directory with an administrator, the API secret and the domain.
 //!
-//! Secrets that were not given are generated, shown once, and kept in a file that only the owner of
-//! the process can read. That file is written first, so a crash loses nothing.
+//! Secrets that were not provided are generated, printed once, and stored in a file that only the
+//! process owner can read. That file is written first, so a crash cannot lose them.
 
 pub mod domain;
 
@@ -28,12 +28,12 @@ use super::StartError;
 const FILE: &str = "secrets.toml";
 const ADMIN: &str = "admin";
 
-/// What the process gets besides its configuration.
+/// Start-up inputs that are not part of the configuration.
 #[derive(Debug, Default)]
 pub struct Given {
     pub admin_password: Option<Secret>,
     pub api_secret: Option<Secret>,
-    /// Needed at every start of a node of a cluster.
+    /// Required on every start of a clustered node.
     pub cluster_secret: Option<Secret>,
     /// See [`super::restore_access`].
     pub restore_access: bool,
@@ -48,10 +48,11 @@ struct Made {
     api_secret: Option<String>,
 }
 
-/// A directory that was filled before gets a new key of the cluster if it has lost it.
+/// Bootstraps the data directory. If it is already initialized, only replaces a missing cluster
+/// key.
 ///
 /// # Errors
-/// The secrets cannot be generated or kept, or the log cannot be written.
+/// The secrets cannot be generated or stored, or the log cannot be written.
 pub async fn fill(parts: &Dependencies, given: Given) -> Result<(), StartError> {
     if domain::is_initialized(&parts.reads.local()) {
         return keep_key(parts).await;
@@ -77,13 +78,13 @@ pub async fn fill(parts: &Dependencies, given: Given) -> Result<(), StartError> 
         properties: Vec::new(),
     };
     match propose(parts, Command::Users(User::Create(vec![admin]))).await {
-        Ok(()) | Err(ServiceError::Refused(Refusal::UserExists(_))) => {} // a start before this one got that far
+        Ok(()) | Err(ServiceError::Refused(Refusal::UserExists(_))) => {} // an earlier start got this far
         Err(fault) => return Err(fault.into()),
     }
     if let Some(seed) = services::seed(&parts.domain) {
         propose(parts, seed).await?;
     }
-    // The domain says that the directory is filled, so it comes last.
+    // The domain property marks the directory as initialized, so it is written last.
     let key = ids::random_secret().map_err(|error| first(&error))?;
     let seeds = properties::seeds(&parts.domain, secret.expose(), &key);
     propose(parts, Command::Properties(stored::Command::Seed(seeds))).await?;
@@ -95,7 +96,8 @@ fn first(error: &dyn std::fmt::Display) -> StartError {
     StartError::First(error.to_string())
 }
 
-/// In format 1 the key was a property that an administrator could delete.
+/// Generates a cluster key if there is none. In format 1 it was a property that an administrator
+/// could delete.
 async fn keep_key(parts: &Dependencies) -> Result<(), StartError> {
     let state = parts.reads.local();
     if state.nodes.format() >= 2 && state.properties.cluster_key().is_empty() {
@@ -122,7 +124,7 @@ async fn propose(parts: &Dependencies, command: Command) -> Result<(), ServiceEr
     Ok(())
 }
 
-/// Generates the secrets that were not given, unless an earlier start did.
+/// Generates and stores the secrets that were not provided, unless an earlier start did.
 fn keep(dir: &Path, given: &Given) -> io::Result<Made> {
     let file = dir.join(FILE);
     let mut made = match fs::read_to_string(&file) {
@@ -153,8 +155,8 @@ fn keep(dir: &Path, given: &Given) -> io::Result<Made> {
     Ok(made)
 }
 
-/// Prints the secrets to standard output. They are never logged, so the journal of systemd gets
-/// only the name of the file.
+/// Prints the secrets to standard output. They are never logged, so the systemd journal gets only
+/// the file name.
 fn show(made: &Made, file: &Path) {
     let journal = journal::is_at(1);
     let mut out = io::stdout().lock();

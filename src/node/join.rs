@@ -1,5 +1,5 @@
-//! Starts a node of a cluster: it listens for other nodes, joins or creates the cluster, and opens
-//! its data directory.
+//! Starts a clustered node: listens for other nodes, joins or creates the cluster, and opens the
+//! data directory.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
@@ -23,7 +23,7 @@ use crate::wire::{Credentials, Dialer, Incoming, NodeName};
 
 use super::{AbortOnDrop, Given, Opened, StartError, host_name};
 
-/// Answers other nodes from the beginning. The parts that can answer are set later.
+/// The RPC server for other nodes. It starts first, and its handlers are filled in later.
 struct Answering {
     raft: Arc<OnceLock<raft::Node>>,
     cluster: Arc<OnceLock<Cluster>>,
@@ -32,9 +32,9 @@ struct Answering {
 }
 
 impl Answering {
-    /// From now on other nodes see this identity, also in the certificate.
+    /// Publishes this identity to other nodes, including in the TLS certificate.
     fn show(&self, credentials: &Credentials, identity: &Identity) -> Result<(), StartError> {
-        let _ = self.identity.set(identity.clone()); // the same whenever it is known
+        let _ = self.identity.set(identity.clone()); // already set means set to the same value
         let name = NodeName {
             cluster: identity.cluster_id,
             node: identity.node_id,
@@ -45,8 +45,8 @@ impl Answering {
     }
 }
 
-/// With data the node is the one that it was. Without data it joins the cluster of its seeds, or
-/// creates it.
+/// Opens a clustered node. A node with data keeps its identity; one without joins the cluster of
+/// its seeds, or creates it.
 pub async fn open(
     config: &Config,
     given: &Given,
@@ -88,7 +88,7 @@ pub async fn open(
     };
     let node = raft::open(&config.data_dir, &config.store, actors, begin).await?;
     if known.is_some_and(|known| known != *node.identity()) {
-        let _ = node.close().await; // this is the error to tell
+        let _ = node.close().await; // the error below is the one to report
         return Err(StartError::Join(
             "its data directory was given to another cluster while it started".to_owned(),
         ));
@@ -137,7 +137,7 @@ fn secret(config: &Config, given: &Given) -> Result<Secret, StartError> {
     Ok(Secret::new(text.trim().to_owned()))
 }
 
-/// Deriving keys from the secret takes a core some time.
+/// Derives the cluster's TLS credentials on a blocking thread, since that is CPU-intensive.
 async fn credentials(secret: Secret) -> Result<Arc<Credentials>, StartError> {
     let derived = tokio::task::spawn_blocking(move || Credentials::derive(&secret)).await;
     derived
@@ -190,7 +190,7 @@ async fn answer(
     })
 }
 
-/// HTTP/2 pings find connections to nodes that lost their power.
+/// HTTP/2 pings detect dead connections, such as those to a node that lost power.
 const KEEP_ALIVE: Duration = Duration::from_secs(10);
 /// The flow control window of a connection, in bytes.
 const WINDOW: u32 = 16 * 1024 * 1024;
@@ -206,7 +206,8 @@ fn newcomer(config: &Config, uuid: Uuid, advertise: &str) -> JoiningNode {
     }
 }
 
-/// What the node becomes in a cluster that exists; or how many members a new one has to await.
+/// Joins or creates a cluster. Returns this node's identity in an existing cluster, or the number
+/// of members that a new one must wait for.
 async fn form(
     blank: &JoiningNode,
     dialer: &Dialer,

@@ -1,4 +1,4 @@
-//! Starts the parts of a node in order, and stops them in reverse.
+//! Node lifecycle: starts the components in order, and stops them in reverse.
 
 mod bootstrap;
 mod join;
@@ -31,13 +31,13 @@ use crate::xmpp::{self, CertificateError, ListenError, Listeners, Xmpp, XmppErro
 pub use bootstrap::Given;
 use bootstrap::domain;
 
-/// How often the log says what is waited for.
+/// How often a waiting node logs what it is waiting for.
 const TELLING: Duration = Duration::from_secs(10);
 
-/// The socket for the command line, in the data directory.
+/// The name of the CLI's Unix socket in the data directory.
 pub const SOCKET: &str = "hearth.sock";
 
-/// Each is one line for the user.
+/// Why a node cannot start. Each error is one line for the operator.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("{0}")]
@@ -62,7 +62,7 @@ pub enum StartError {
     Join(String),
     #[error("cannot restore access to the API: {0}")]
     Access(ServiceError),
-    #[error("cannot fill the data directory: {0}")]
+    #[error("cannot initialize the data directory: {0}")]
     First(String),
 }
 
@@ -77,9 +77,9 @@ pub struct Node {
     hearth: Arc<Service>,
     server: Server,
     console: Option<Arc<Console>>,
-    /// Where the console has a port of its own.
+    /// The console's server, if it has a dedicated port.
     console_server: Option<http::Server>,
-    /// Answers other nodes; `None` for a standalone node.
+    /// Serves RPCs from other nodes; `None` for a standalone node.
     listener: Option<AbortOnDrop>,
     xmpp: Option<Xmpp>,
 }
@@ -92,7 +92,7 @@ impl Drop for AbortOnDrop {
     }
 }
 
-/// A node before it serves requests.
+/// A node whose store is open, but which does not serve requests yet.
 struct Opened {
     raft: raft::Node,
     cluster: Cluster,
@@ -109,9 +109,10 @@ struct Ports {
 }
 
 impl Node {
-    /// `given` has secrets for the first start. Call it on a multi-thread tokio runtime.
+    /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
+    /// runtime.
     pub async fn start(config: Config, given: Given) -> Result<Self, StartError> {
-        // At once, and not when clients come: until then, a new node may wait for others.
+        // Check now rather than when XMPP starts: before that, a new node may wait long for others.
         xmpp::check_certificate(&config)?;
         let rest = system::listen(config.rest.listen).map_err(StartError::Port)?;
         let ports = Ports {
@@ -129,7 +130,7 @@ impl Node {
         match Self::serve(config, given, ports, opened).await {
             Ok(node) => Ok(node),
             Err(error) => {
-                let _ = raft.close().await; // the first error is the one to tell
+                let _ = raft.close().await; // the first error is the one to report
                 Err(error)
             }
         }
@@ -225,7 +226,7 @@ impl Node {
         })
     }
 
-    /// Whether the node serves, as the probe `readiness` says.
+    /// Whether the node passes the readiness probe.
     pub async fn is_ready(&self) -> bool {
         for what in Readiness::ALL {
             if !self.hearth.is_ready(what).await {
@@ -235,12 +236,12 @@ impl Node {
         true
     }
 
-    /// Whether a part of the node has stopped working.
+    /// Whether the watchdog has found a stalled component.
     pub fn is_stuck(&self) -> bool {
         self.hearth.deadlocked().is_some()
     }
 
-    /// Waits until the node has to stop; the reason.
+    /// Waits until the node has to stop, and returns the reason.
     pub async fn stopped(&self) -> String {
         tokio::select! {
             why = self.raft.stopped() => why,
@@ -248,11 +249,11 @@ impl Node {
         }
     }
 
-    /// Transfers leadership, finishes the requests in progress, writes to the log that the node
-    /// stops, and releases the data directory.
+    /// Transfers leadership, finishes the requests in progress, records the shutdown in the Raft
+    /// log, and releases the data directory.
     ///
     /// # Errors
-    /// The disk failed.
+    /// An I/O error occurred.
     pub async fn stop(self) -> std::io::Result<()> {
         self.hearth.parts.cluster.set_draining(true).await;
         if let Some(xmpp) = self.xmpp {
@@ -266,7 +267,7 @@ impl Node {
             server.stop().await;
         }
         self.server.stop().await;
-        let _ = std::fs::remove_file(self.hearth.config().data_dir.join(SOCKET)); // the next start does it
+        let _ = std::fs::remove_file(self.hearth.config().data_dir.join(SOCKET)); // otherwise the next start removes it
         self.hearth.parts.cluster.leave().await;
         let closed = self.raft.close().await;
         drop(self.listener);
@@ -290,7 +291,7 @@ fn start_workers(service: &Arc<Service>) {
     crate::rest::webhooks::start_delivery(service);
 }
 
-/// The socket for the command line. Without it the node serves all the same.
+/// Binds the CLI's Unix socket. The node also runs without it.
 fn socket(data_dir: &Path) -> Option<UnixListener> {
     let path = data_dir.join(SOCKET);
     let listener = http::local::listen(&path);
@@ -311,7 +312,7 @@ async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartErro
     )
     .await?;
     if !raft.is_only_voter() {
-        let _ = raft.close().await; // this is the error to tell
+        let _ = raft.close().await; // the error below is the one to report
         return Err(StartError::Join("its data directory belongs to a node of a cluster; start it with its --cluster-… options".to_owned()));
     }
     let own = LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir);
@@ -330,7 +331,7 @@ async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartErro
     })
 }
 
-/// Waits until this node has what the first node of the cluster wrote at its start.
+/// Waits until this node has replicated the bootstrap entries of the cluster's first node.
 async fn filled(
     raft: &raft::Node,
     cluster: &Cluster,
@@ -349,8 +350,8 @@ async fn filled(
     Ok(())
 }
 
-/// Lets the watchdog check the log and the actors. Both checks run on this runtime, so they check
-/// it as well.
+/// Registers watchdog checks for Raft and the actors. Both run on this runtime, so they cover it
+/// too.
 fn watch(hearth: &Service, node: raft::Node, actors: Weak<Actors>) {
     let runtime = tokio::runtime::Handle::current();
     hearth.health.watchdog.watch("the log", &runtime, move || {

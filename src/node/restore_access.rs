@@ -1,6 +1,6 @@
-//! Opens the API again for `hearth serve --restore-access`.
+//! Restores API access for `hearth serve --restore-access`.
 //!
-//! The properties that lock the API can be changed only over the API.
+//! This is needed because the properties that lock the API can only be changed through the API.
 
 use std::net::Ipv4Addr;
 
@@ -12,12 +12,12 @@ use crate::actions::{Caller, Service, ServiceError};
 use crate::base::secrets::Secret;
 use crate::raft;
 
-/// The name and the way in, for the audit log. No account can have such a name.
+/// The actor and the channel recorded in the audit log. No account can have this name.
 const OPERATOR: &str = "the operator";
 const VIA: &str = "start with --restore-access";
 
-/// Enables the API, allows every address and each kind of credentials, and sets the API secret if
-/// one is given. Waits for a majority.
+/// Enables the API, allows every address and every kind of credentials, and sets the API secret if
+/// one is given. Waits for a quorum.
 ///
 /// # Errors
 /// The node has to stop, or the secret is invalid.
@@ -35,7 +35,7 @@ pub async fn restore(
                 Err(ServiceError::Unavailable(why)) => tracing::info!(%why, "access to the API is not restored yet"),
                 Err(fault) => return Err(StartError::Access(fault)),
             },
-            () = sleep(TELLING) => tracing::info!("waiting for a majority to restore access to the API"),
+            () = sleep(TELLING) => tracing::info!("waiting for a quorum to restore access to the API"),
         }
     }
     tracing::warn!(
@@ -45,7 +45,8 @@ pub async fn restore(
     Ok(())
 }
 
-/// Addresses are allowed last: until then, nobody can use an old secret that others may know.
+/// The address restriction is lifted last, so that an old secret which others may know is replaced
+/// first.
 async fn open(hearth: &Service, secret: Option<&Secret>) -> Result<(), ServiceError> {
     let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
     hearth.parts.cluster.group().lease().acquired().await;

@@ -14,7 +14,7 @@ pub struct Address {
 }
 
 impl Address {
-    /// The address in a membership entry. `None` for a node that was never in a cluster.
+    /// Parses the address in a membership entry. `None` for a node that was never in a cluster.
     pub fn of(node: &BasicNode) -> Option<Self> {
         let (uuid, at) = node.addr.split_once('@')?;
         Some(Self {

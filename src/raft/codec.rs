@@ -1,4 +1,4 @@
-//! Encodes Raft's records: entries, votes, positions and snapshot heads.
+//! Encodes Raft's records: entries, votes, log ids and snapshot metadata.
 //!
 //! The stored structs are our own, so a new release of openraft cannot change the stored bytes.
 
@@ -46,7 +46,7 @@ impl From<Position> for LogId {
     }
 }
 
-/// A membership as it is stored: the sets of voters (two during a change), and every member's
+/// A membership as it is stored: the voter sets (two during joint consensus) and every member's
 /// address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Members {
@@ -83,7 +83,7 @@ impl TryFrom<Members> for Membership {
     }
 }
 
-/// A membership with the position of its log entry.
+/// A membership with the id of its log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MembersAt {
     at: Option<Position>,
@@ -130,7 +130,6 @@ struct StoredEntry {
     content: Content,
 }
 
-/// The head of a snapshot.
 #[derive(Serialize, Deserialize)]
 struct StoredSnapshotMeta {
     last: Option<Position>,
@@ -158,12 +157,12 @@ fn encode(record: &impl Serialize) -> io::Result<Bytes> {
         .map_err(io::Error::other)
 }
 
-/// Bytes that are left over are damage.
+/// Trailing bytes count as corruption.
 fn decode<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     match postcard::take_from_bytes(bytes) {
         Ok((record, [])) => Ok(record),
         Ok((_, rest)) => Err(damaged(format_args!(
-            "{} bytes too many in a record",
+            "{} trailing bytes in a record",
             rest.len()
         ))),
         Err(error) => Err(damaged(error)),

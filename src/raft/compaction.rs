@@ -1,9 +1,8 @@
-//! Decides when the log is compacted, which means that a snapshot is taken and the log before it is
-//! purged.
+//! Log compaction: decides when to take a snapshot, after which the log before it can be purged.
 //!
-//! A snapshot costs as much as the whole state has bytes. So one is due when the log since the last
-//! one has grown in proportion to it. The cost per write then stays the same as the state grows,
-//! and a restart replays little.
+//! The cost of a snapshot is proportional to the size of the state, so one is due when the log has
+//! grown in proportion to the last snapshot. This keeps the amortized cost per write constant as
+//! the state grows, and keeps replay at startup short.
 
 use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,22 +14,22 @@ use tokio::time::timeout;
 use super::retention::{KeptLog, LogPart};
 use crate::config::Store;
 
-/// The time between two snapshots, unless the log grows very fast.
+/// The minimum time between two snapshots, unless the log grows very fast.
 const MIN_INTERVAL: Duration = Duration::from_secs(180);
 
 /// A snapshot that was requested but not taken is requested again after this time.
 const RETRY: Duration = Duration::from_millis(100);
 
-/// When a snapshot is due. The limits in bytes rise to half the size of the last snapshot.
+/// When a snapshot is due. Both byte limits are raised to half the size of the last snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CompactionPolicy {
-    /// Not before the log has grown by this much,
+    /// A snapshot is due after this much log growth, once `min_interval` has passed.
     pub min_bytes: u64,
-    /// and not before this time has passed.
+    /// The minimum time since the last snapshot.
     pub min_interval: Duration,
-    /// But always when the log has grown by this much,
+    /// A snapshot is due after this much log growth, regardless of `min_interval`.
     pub max_bytes: u64,
-    /// or by so many entries.
+    /// Likewise, as a number of entries.
     pub max_entries: u64,
 }
 
@@ -39,7 +38,7 @@ impl CompactionPolicy {
         Self {
             min_bytes: config.snapshot_log_bytes,
             min_interval: MIN_INTERVAL,
-            // So the log on disk stays within one and a half times what is kept.
+            // Keeps the log on disk within 1.5 times `kept_log_bytes`.
             max_bytes: config.snapshot_log_bytes.max(config.kept_log_bytes / 2),
             max_entries: config.snapshot_log_entries,
         }
@@ -56,27 +55,27 @@ impl CompactionPolicy {
 
 #[derive(Debug)]
 struct LastSnapshot {
-    /// When it was taken; for the first one the start of the process.
+    /// When it was taken, or the process start time if there has been none.
     at: Instant,
     /// The size of its file.
     bytes: u64,
 }
 
-/// An amount of log.
+/// The size of a stretch of the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogSize {
     pub bytes: u64,
     pub entries: u64,
 }
 
-/// Follows the growth of the log, requests snapshots, and says what may be purged after them.
+/// Tracks log growth, requests snapshots, and determines what may be purged after them.
 #[derive(Debug)]
 pub struct LogGrowth {
     policy: CompactionPolicy,
     counts: Mutex<Counts>,
     due: Notify,
     taken: Notify,
-    /// The last index that a snapshot of this process covers.
+    /// The last index covered by a snapshot that this process took or installed.
     covered_index: watch::Sender<u64>,
 }
 
@@ -91,7 +90,7 @@ struct Counts {
 }
 
 impl LogGrowth {
-    /// `found` is the log at the start.
+    /// `existing` is the log found at startup.
     pub fn new(policy: CompactionPolicy, max_kept_bytes: u64, found: &[LogPart]) -> Self {
         let now = Instant::now();
         let mut kept = KeptLog::new(max_kept_bytes);
@@ -113,7 +112,7 @@ impl LogGrowth {
         }
     }
 
-    /// Notes applied entries, of which `last` is the last.
+    /// Records applied entries, up to the index `last`.
     pub fn applied(&self, size: LogSize, last: u64) {
         let mut counts = self.counts();
         counts.applied.entries += size.entries;
@@ -129,8 +128,8 @@ impl LogGrowth {
         self.counts().applied
     }
 
-    /// Notes a snapshot of the log up to the index `last`. It counts only if no other one covers
-    /// more, such as one that was installed meanwhile.
+    /// Records a snapshot of the log up to the index `last`. It counts only if no other snapshot,
+    /// such as one installed in the meantime, covers more.
     pub fn took_snapshot(&self, covered: LogSize, last: u64, snapshot_bytes: u64) {
         let mut counts = self.counts();
         if covered.entries >= counts.covered.entries {
@@ -147,12 +146,12 @@ impl LogGrowth {
         self.notify_if_due();
     }
 
-    /// Notes that the state was replaced by that of a snapshot.
+    /// Records that a snapshot has replaced the state.
     pub fn installed_snapshot(&self, last: u64, snapshot_bytes: u64) {
         self.took_snapshot(self.total(), last, snapshot_bytes);
     }
 
-    /// The last index that a snapshot covers, whenever there is a new one.
+    /// Watches the last index that a snapshot covers.
     pub fn covered_index(&self) -> watch::Receiver<u64> {
         self.covered_index.subscribe()
     }
@@ -180,8 +179,8 @@ impl LogGrowth {
 
     /// Calls `request` whenever a snapshot is due, until it returns `false`.
     ///
-    /// openraft forgets a request that comes while it is still busy with the last snapshot. So the
-    /// request is repeated as long as a snapshot is due.
+    /// openraft ignores a request while it is still building the previous snapshot, so the request
+    /// is repeated as long as a snapshot is due.
     pub async fn request_snapshots<F: Future<Output = bool>>(
         &self,
         mut request: impl FnMut() -> F,
@@ -192,7 +191,7 @@ impl LogGrowth {
                 if !request().await {
                     return;
                 }
-                let _ = timeout(RETRY, self.taken.notified()).await; // either way, look again
+                let _ = timeout(RETRY, self.taken.notified()).await; // check again either way
             }
         }
     }

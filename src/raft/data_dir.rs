@@ -1,19 +1,19 @@
-//! Opens a node's data directory, or says why the node must not start.
+//! Opens a node's data directory, or reports why the node must not start.
 //!
 //! ```text
 //! lock        held while a process uses the directory
-//! node.json   who the node is
+//! node.json   the node's identity
 //! log/        the log engine's files
 //! snapshots/  the newest snapshot
-//! index/      the index of archived messages; it is made again when it is gone
-//! files/      uploaded files; what is missing comes from other nodes
+//! index/      the index of archived messages; rebuilt if missing
+//! files/      uploaded files; missing ones are fetched from other nodes
 //! applying    which entries are being applied, to report a crash loop
 //! diverged    why the node must not start, if it has diverged from its cluster
-//! hearth.sock the command line's way to the running node
+//! hearth.sock the CLI's socket to the running node
 //! ```
 //!
-//! A node that lost its log or its identity could vote twice in one term. So the two must be found
-//! together or not at all.
+//! A node that lost its log or its identity could vote twice in one term, so either both must be
+//! present or neither.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions, TryLockError};
 use std::io;
@@ -39,17 +39,17 @@ pub(super) const INDEX: &str = "index";
 pub enum OpenError {
     #[error("the data directory {0} is in use by another process")]
     InUse(PathBuf),
-    /// Stored bytes are not what was written.
+    /// The stored data is corrupt.
     #[error(
-        "the store in {dir} is damaged ({reason}); it is not repaired by guessing: move the directory away and let the node join anew, or restore it from a backup"
+        "the store in {dir} is damaged ({reason}); it cannot be repaired automatically: move the directory away and let the node rejoin, or restore it from a backup"
     )]
     Damaged { dir: PathBuf, reason: String },
     /// There is an identity but no log.
     #[error(
-        "{file} says this is node {node_id}, but its log is gone; a node must not go on under its id without it: move the directory away and let the node join anew, or restore it from a backup"
+        "{file} says this is node {node_id}, but its log is gone; a node must not reuse its id without its log: move the directory away and let the node rejoin, or restore it from a backup"
     )]
     LogGone { file: PathBuf, node_id: NodeId },
-    /// There is a log but no identity, or that of another node.
+    /// There is a log, but the identity is missing or belongs to another node.
     #[error(
         "{0} holds a log, but its node.json is missing or belongs to another one: restore the two together from a backup"
     )]
@@ -62,7 +62,7 @@ pub enum OpenError {
     NotRecovered(String),
     /// A file belongs to another user.
     #[error(
-        "permission denied: {0} must belong to the user that runs hearth, as all files in the data directory"
+        "permission denied: {0} must belong to the user that runs hearth, like all files in the data directory"
     )]
     Forbidden(PathBuf),
     #[error("cannot open the data directory {dir}: {error}")]
@@ -72,7 +72,7 @@ pub enum OpenError {
 }
 
 impl OpenError {
-    /// The kind of an I/O error tells damage and use by another process from other failures.
+    /// Maps an I/O error by its kind: corruption, use by another process, permissions, or other.
     pub(super) fn disk(dir: &Path, error: io::Error) -> Self {
         let dir = dir.to_owned();
         match error.kind() {
@@ -116,8 +116,8 @@ impl DataDir {
         })
     }
 
-    /// Opens the directory. `decide` gets the identity file's content, if any, and the log, and
-    /// returns who the node is. Blocks.
+    /// Opens the directory. `decide` gets the saved identity, if any, and the log, and returns the
+    /// identity to use. Blocks.
     pub fn open_as(
         dir: &Path,
         engine: &Engine,
@@ -172,7 +172,7 @@ fn lock(dir: &Path) -> Result<Lock, OpenError> {
     }
 }
 
-/// Creates a directory that only this user can read, for it will hold secrets.
+/// Creates a directory that only this user can read, because it will hold secrets.
 fn create_private(part: &Path) -> io::Result<()> {
     match fs::set_permissions(part, Permissions::from_mode(0o700)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -201,12 +201,12 @@ fn check_snapshot(snapshots: &SnapshotStore, log: &RecoveredLog) -> io::Result<(
             covered.index
         ))),
         None => Err(damaged(format_args!(
-            "the log begins after entry {purged}, but there is no snapshot of what was before"
+            "the log begins after entry {purged}, but there is no snapshot of the earlier entries"
         ))),
     }
 }
 
-/// The log names its node too. It is written before the identity file.
+/// The log also records the node's identity, and is written before the identity file.
 fn check_identity(
     dir: &Path,
     identity: Identity,

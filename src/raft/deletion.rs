@@ -1,7 +1,7 @@
-//! Deletes many records without keeping others waiting.
+//! Throttled deletion of key ranges.
 //!
-//! There may be millions, or a few that are large, and a write waits for the deletions queued before
-//! it. So they are deleted in small steps with pauses.
+//! There may be millions of records, or a few large ones, and a write waits for the deletions
+//! queued before it. Records are therefore deleted in small steps with pauses.
 
 use std::io;
 use std::ops::Range;
@@ -13,18 +13,18 @@ use tokio::time::sleep;
 use super::storage::{LedgerReader, Op, Order, Space};
 use super::writer::Writer;
 
-/// The most records that are deleted in one step,
+/// Maximum number of records deleted in one step.
 const RECORDS: u64 = 256;
-/// and the most bytes, unless a single record has more.
+/// Maximum bytes deleted in one step, unless a single record is larger.
 const BYTES: usize = 4 * 1024 * 1024;
-/// How many records are in memory at a time.
+/// How many records are read into memory at a time.
 const READ: usize = 4;
 
 /// The pause after a step, as a multiple of the time that the step took.
 const PAUSE_FACTOR: u32 = 2;
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
-/// Deletes records of one space.
+/// Deletes records from one keyspace.
 pub struct Deletion {
     pub reader: Arc<dyn LedgerReader>,
     pub writer: Writer,
@@ -32,7 +32,7 @@ pub struct Deletion {
 }
 
 impl Deletion {
-    /// Deletes some of these keys, the smallest first, and pauses. Returns the key after them.
+    /// Deletes a prefix of `keys`, then pauses. Returns the key after the deleted range.
     ///
     /// # Errors
     /// The writer has failed or is stopped.
@@ -43,7 +43,7 @@ impl Deletion {
         let end = tokio::task::spawn_blocking(end)
             .await
             .map_err(io::Error::other)?;
-        // One that cannot be read goes alone.
+        // After a read error, delete only the first record.
         let end = end.unwrap_or(start + 1);
         let keys = start..end;
         self.writer
@@ -54,7 +54,7 @@ impl Deletion {
     }
 }
 
-/// The end of those keys that can be deleted together. It is behind the first one.
+/// The end of the prefix of `keys` that fits in one step. It includes at least the first key.
 fn end_of_step(reader: &dyn LedgerReader, space: Space, keys: Range<u64>) -> io::Result<u64> {
     let end = keys.end.min(keys.start.saturating_add(RECORDS));
     let (mut next, mut bytes) = (keys.start, 0);
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
     use crate::raft::storage::{Batch, LogEngine, MemoryDisk};
 
-    /// Where the steps end that delete values of these sizes.
+    /// The end of each step when deleting values of these sizes.
     fn steps(sizes: &[usize]) -> Vec<u64> {
         let mut engine = MemoryDisk::new().open().unwrap();
         let put = |(key, size): (u64, &usize)| Op::Put {

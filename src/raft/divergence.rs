@@ -6,7 +6,7 @@
 //! leader's after them, and serve a state that no other node has. So every request of a leader is
 //! checked here first.
 //!
-//! The finding is kept in the file `diverged`, and the node does not start while that exists.
+//! The finding is saved in the file `diverged`, and the node does not start while that exists.
 
 use std::cmp::Ordering;
 use std::fs::{self, File};
@@ -29,13 +29,13 @@ use crate::state::messages::is_same_message;
 
 const FILE: &str = "diverged";
 
-/// The ledgers whose last record is compared when a snapshot arrives.
+/// The tables whose last record is compared when a snapshot arrives.
 const COMPARED: [(Ledger, Space); 2] = [
     (Ledger::Audit, Space::Audit),
     (Ledger::Archive, Space::Archive),
 ];
 
-/// See the module.
+/// Holds what the divergence checks need, and their finding.
 pub(super) struct DivergenceGuard {
     dir: PathBuf,
     log: LogStore,
@@ -96,7 +96,7 @@ impl<R: Replica> RaftNode<R> {
         )))
     }
 
-    /// Begins to check a snapshot that ends at `last`.
+    /// Starts checking a snapshot that ends at `last`.
     pub(super) fn check_snapshot(
         &self,
         leader: &Vote,
@@ -114,8 +114,8 @@ impl<R: Replica> RaftNode<R> {
         })
     }
 
-    /// The first record of a ledger that a snapshot must bring. For [`SnapshotCheck`] it is the last
-    /// one that this node has already. Blocks on the disk.
+    /// The first record of a table that a snapshot must include. For tables that [`SnapshotCheck`]
+    /// compares, this is the last record that this node already has. Blocks on the disk.
     pub(super) fn first_wanted(&self, ledger: Ledger) -> io::Result<u64> {
         let is_compared = COMPARED.iter().any(|(compared, _)| *compared == ledger);
         Ok(self.ledger_end(ledger)?.saturating_sub(is_compared.into()))
@@ -143,11 +143,12 @@ impl<R: Replica> RaftNode<R> {
 
 /// Detects divergence when the leader sends a snapshot instead of the conflicting entries.
 ///
-/// A snapshot replaces the state but only extends the ledgers. Records of the lost history would
-/// stay in them, unnoticed by state checksums. So the leader's ledgers must continue ours.
+/// A snapshot replaces the state but only extends the tables. Records of the lost history would
+/// stay in them, unnoticed by state checksums, so the leader's tables must be a continuation of
+/// ours.
 pub(super) struct SnapshotCheck<R: Replica> {
     node: RaftNode<R>,
-    /// Where the compared ledgers ended before the snapshot.
+    /// Where the compared tables ended before the snapshot.
     ends: Vec<(Ledger, Space, u64)>,
 }
 
@@ -167,17 +168,17 @@ impl<R: Replica> SnapshotCheck<R> {
         if ours.is_none_or(|ours| ours == theirs || is_tombstone(&ours)) {
             return Ok(());
         }
-        let finding = format!("record {key} of the {space:?} ledger differs from the leader's");
+        let finding = format!("record {key} of the {space:?} table differs from the leader's");
         Err(io::Error::other(self.node.stop_diverged(finding)))
     }
 
-    /// Checks that installing the snapshot has not shortened a ledger.
+    /// Checks that installing the snapshot has not shortened a table.
     pub fn installed(&self) -> Result<(), Diverged> {
         for (ledger, space, before) in &self.ends {
             let now = self.node.inner.replica.ledger_keys(*ledger).end;
             if now < *before {
                 return Err(self.node.stop_diverged(format!(
-                    "the leader's snapshot lacks the last {} records of this node's {space:?} ledger",
+                    "the leader's snapshot lacks the last {} records of this node's {space:?} table",
                     before - now
                 )));
             }

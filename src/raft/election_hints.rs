@@ -1,13 +1,13 @@
-//! A sign that an election may be needed, taken from other nodes' requests.
+//! Hints from other nodes' vote requests that an election may be needed.
 //!
-//! A candidate that was refused because this node has a longer log means that this node may have to
-//! stand for election itself.
+//! If this node refused a candidate because its own log is longer, it may have to stand for
+//! election itself.
 
 use std::sync::Arc;
 
 use tokio::sync::watch;
 
-/// See the module. Clones share the same signs.
+/// Clones share the same hints.
 #[derive(Clone, Debug)]
 pub struct ElectionHints {
     /// The highest term of a refused candidate.
@@ -23,7 +23,7 @@ impl Default for ElectionHints {
 }
 
 impl ElectionHints {
-    /// Notes that a candidate of this term was refused because its log is shorter.
+    /// Records that a candidate of this term was refused because its log is shorter.
     pub fn candidate_refused(&self, term: u64) {
         self.refused
             .send_if_modified(|newest| std::mem::replace(newest, term.max(*newest)) < term);

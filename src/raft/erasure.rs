@@ -1,8 +1,8 @@
 //! Deletes erased messages from the disk and from the index.
 //!
-//! The state says which ones are gone, so readers do not see them meanwhile. There may be millions:
-//! they are deleted in small steps with pauses. Each start looks for all of them again, because the
-//! log that it applies once more may have brought some back.
+//! The state records which messages are erased, so readers do not see them in the meantime. There
+//! may be millions, so they are deleted in small steps with pauses. Every start checks all of them
+//! again, because log replay may have written some back.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -27,7 +27,7 @@ const STEP: usize = 256;
 const PAUSE_FACTOR: u32 = 2;
 const MAX_PAUSE: Duration = Duration::from_millis(100);
 
-/// Deletes whatever is erased.
+/// The background task that deletes erased messages.
 pub struct Eraser {
     ledgers: Ledgers,
     index: ArchiveIndex,
@@ -104,7 +104,7 @@ async fn delete_all(
     }
 }
 
-/// Those of the messages that are on the disk.
+/// Those of the messages that are still on disk.
 fn find(ledgers: &Ledgers, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> {
     let get = |id| Ok(ledgers.get(Space::Archive, id)?.map(|stored| (id, stored)));
     messages
@@ -113,7 +113,7 @@ fn find(ledgers: &Ledgers, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> 
         .collect()
 }
 
-/// The index has hashes of who has written to whom.
+/// Removes the messages' index entries, which contain hashes of senders and recipients.
 fn forget(index: &ArchiveIndex, messages: Vec<(u64, Bytes)>) -> io::Result<()> {
     let mut entries = Vec::new();
     for (id, stored) in messages {

@@ -16,12 +16,12 @@ use super::storage::{Order, Space};
 use super::writer::Writer;
 use crate::base::worker::{Next, RunResult, Task};
 
-/// Deletes whatever comes before the keys that are kept in a space.
+/// The background task that deletes the records before a keyspace's retained key range.
 pub struct Expiry {
     ledgers: Ledgers,
     deletion: Deletion,
     kept: watch::Receiver<Range<u64>>,
-    /// The first kept key at the last run.
+    /// The first retained key at the last run.
     first: u64,
 }
 
@@ -51,7 +51,7 @@ impl Task for Expiry {
         self.first = self.kept.borrow_and_update().start;
         self.ledgers.unkept().await;
         Ok(match delete_some(&self.deletion, self.first).await? {
-            true => Next::After(Duration::ZERO), // the step has paused already
+            true => Next::After(Duration::ZERO), // the step has already paused
             false => Next::Idle,
         })
     }

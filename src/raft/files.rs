@@ -1,7 +1,6 @@
-//! The bytes of uploaded files on the disk of this node, each under its hash: `files/` in the data
-//! directory.
+//! Content-addressed storage of uploaded files on this node, in `files/` of the data directory.
 //!
-//! A file is there as a whole or not at all: it gets its name when it is complete and synced.
+//! Writes are atomic: a file is renamed to its hash once it is complete and synced.
 
 mod integrity;
 
@@ -24,27 +23,27 @@ use super::storage::damaged;
 use crate::state::files::FileHash;
 use crate::telemetry::metrics::process;
 
-/// The folder in the data directory.
+/// The subdirectory of the data directory.
 pub(super) const FILES: &str = "files";
-/// What an unfinished file is called at the beginning.
+/// The name prefix of a file that is still being written.
 const UNFINISHED: &str = "new-";
 /// How much is read or written at a time, in bytes.
 const PIECE: usize = 128 * 1024;
-/// How much is written before it is synced. A large sync would keep the log waiting.
+/// How many bytes may be written between syncs. A large sync would stall the Raft log.
 const UNSYNCED_MAX: u64 = 8 * 1024 * 1024;
-/// What files leave free on the disk, in bytes, or a quarter of a small one: the log needs room.
+/// Disk space that uploads leave free for the log, in bytes. At most a quarter of the disk.
 const RESERVE: u64 = 2 * 1024 * 1024 * 1024;
-/// How long a file stays that the state does not know. It may be about to.
+/// How long an unreferenced file is kept, because the state may be about to refer to it.
 const GRACE: Duration = Duration::from_secs(600);
 
-/// Why a file was not received. Nothing is left of it.
+/// Why receiving a file failed. No partial file is left behind.
 #[derive(Debug, thiserror::Error)]
 pub enum NotReceived<E> {
-    #[error("there is no room on the disk")]
+    #[error("not enough disk space")]
     NoRoom,
-    #[error("it is longer than announced")]
+    #[error("the file is longer than announced")]
     TooLong,
-    #[error("its end is missing")]
+    #[error("the file is shorter than announced")]
     Cut,
     #[error("{0}")]
     Broken(E),
@@ -52,16 +51,16 @@ pub enum NotReceived<E> {
     Disk(#[from] io::Error),
 }
 
-/// Clones share it.
+/// This node's stored files. Clones share the same store.
 #[derive(Clone, Debug)]
 pub struct FileStore(Arc<Inner>);
 
 #[derive(Debug)]
 struct Inner {
     dir: PathBuf,
-    /// Since when each file is needed at least, as far as this process knows.
+    /// The stored files, each with the time at which this process last found, stored or needed it.
     there: Mutex<HashMap<FileHash, Instant>>,
-    /// What other nodes are sending.
+    /// The files that other nodes are currently sending.
     coming: Mutex<Vec<FileHash>>,
     verified: VerifiedCache,
     losses: AtomicU64,
@@ -69,7 +68,7 @@ struct Inner {
     next: AtomicU64,
 }
 
-/// A file that is on its way from another node.
+/// Marks a file as being received from another node, until dropped.
 #[derive(Debug)]
 pub struct Coming(FileStore, FileHash);
 
@@ -82,7 +81,7 @@ impl Drop for Coming {
     }
 }
 
-/// A file that is being written. It is deleted unless it is kept.
+/// A file that is being written. It is deleted on drop unless it was persisted.
 struct Draft {
     store: FileStore,
     path: PathBuf,
@@ -93,12 +92,12 @@ struct Draft {
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        let _ = fs::remove_file(&self.path); // a kept one has another name; the next start does it
+        let _ = fs::remove_file(&self.path); // already renamed, or cleaned up at the next start
     }
 }
 
 impl FileStore {
-    /// Opens the folder, and deletes what is unfinished there. Blocks.
+    /// Opens the directory and deletes leftover temporary files. Blocks.
     ///
     /// # Errors
     /// The disk failed.
@@ -134,7 +133,7 @@ impl FileStore {
         self.0.coming.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a file is on its way, until the result is dropped.
+    /// Marks a file as being received until the returned guard is dropped.
     pub fn announce(&self, hash: FileHash) -> Coming {
         self.coming().push(hash);
         Coming(self.clone(), hash)
@@ -152,14 +151,14 @@ impl FileStore {
         self.there().contains_key(hash)
     }
 
-    /// As [`FileStore::has`], and keeps the file for a while if the state does not know it yet.
+    /// Like [`FileStore::has`], but also restarts the file's grace period.
     pub fn need(&self, hash: &FileHash) -> bool {
         let mut there = self.there();
         let known = there.get_mut(hash);
         known.map(|since| *since = Instant::now()).is_some()
     }
 
-    /// Whether there is room for so many bytes.
+    /// Whether there is disk space for `size` more bytes.
     pub fn has_room(&self, size: u64) -> bool {
         let disk = process::disk(&self.0.dir);
         disk.is_none_or(|[free, all]| free >= size.saturating_add(RESERVE.min(all / 4)))
@@ -240,11 +239,11 @@ impl FileStore {
         }))
     }
 
-    /// Passes a whole file to `take`, piece by piece. Returns false, without calling `take`, if this
-    /// node has no intact copy. Blocks.
+    /// Passes a whole file to `sink`, chunk by chunk. Returns false, without calling `sink`, if
+    /// this node has no intact copy. Blocks.
     ///
     /// # Errors
-    /// The disk failed, or `take` did.
+    /// The disk or `sink` failed.
     pub(super) fn copy(
         &self,
         hash: &FileHash,
@@ -267,7 +266,7 @@ impl FileStore {
         }
     }
 
-    /// Deletes the files that are not in use and were not needed a moment ago. Blocks.
+    /// Deletes the unreferenced files whose grace period is over. Blocks.
     ///
     /// # Errors
     /// The disk failed.
@@ -290,7 +289,7 @@ impl FileStore {
     }
 }
 
-/// Writes files whose pieces come one after another. Blocks.
+/// Restores files from a sequence of chunks, one file after another. Blocks.
 pub(super) struct Restoring {
     store: FileStore,
     draft: Option<(FileHash, Draft)>,
@@ -302,7 +301,7 @@ impl Restoring {
     }
 
     /// # Errors
-    /// The disk failed, or the file before is damaged.
+    /// The disk failed, or the previous file is corrupt.
     pub fn add(&mut self, hash: FileHash, piece: &[u8]) -> io::Result<()> {
         let draft = match self.draft.take() {
             Some((same, draft)) if same == hash => draft,
@@ -316,7 +315,7 @@ impl Restoring {
         Ok(())
     }
 
-    /// Ends the last file.
+    /// Completes the last file.
     ///
     /// # Errors
     /// As [`Restoring::add`].
@@ -326,7 +325,7 @@ impl Restoring {
         };
         match draft.keep()? == hash {
             true => Ok(()),
-            false => Err(damaged("the bytes of a file are not those of its hash")),
+            false => Err(damaged("a file's content does not match its hash")),
         }
     }
 }
@@ -343,14 +342,14 @@ impl Draft {
         Ok(self)
     }
 
-    /// Gives the file its name, durably.
+    /// Syncs the file and durably renames it to its hash.
     fn keep(self) -> io::Result<FileHash> {
         self.file.sync_all()?;
         let hash = self.hash.clone().finish();
         let hash = FileHash(hash.as_ref().try_into().map_err(io::Error::other)?);
         self.store.0.verified.insert(hash, &self.file.metadata()?);
         {
-            // An existing copy is replaced, because it may be corrupt without anybody knowing.
+            // Replace any existing copy, which may have undetected corruption.
             let mut index = self.store.there();
             fs::rename(&self.path, self.store.path(&hash))?;
             index.insert(hash, Instant::now());
@@ -396,7 +395,7 @@ mod tests {
         assert_eq!(
             store.receive(300_000, pieces(&bytes)).await.unwrap(),
             hash,
-            "the same bytes are there once"
+            "identical content is stored once"
         );
         assert_eq!(names(dir.path()), 1);
         for store in [store, FileStore::open(dir.path()).unwrap()] {
@@ -438,7 +437,7 @@ mod tests {
         assert_eq!(names(dir.path()), 0);
         fs::write(dir.path().join(FILES).join("new-7"), "half").unwrap();
         FileStore::open(dir.path()).unwrap();
-        assert_eq!(names(dir.path()), 0, "a killed process has left it");
+        assert_eq!(names(dir.path()), 0, "leftovers of a killed process are deleted");
     }
 
     #[tokio::test]
@@ -447,7 +446,7 @@ mod tests {
         let hash = store.receive(3, pieces(b"abc")).await.unwrap();
         store.delete_unused(|_| false).unwrap();
         let Some(long_ago) = Instant::now().checked_sub(GRACE * 2) else {
-            return; // the machine has just started
+            return; // the machine has just booted
         };
         store.there().insert(hash, long_ago);
         store.delete_unused(|used| *used == hash).unwrap();

@@ -1,4 +1,5 @@
-//! What the state has given up of the ledgers, though it may still be on this disk.
+//! Tracks the table records that have expired or been erased in the state, but may still be on
+//! disk.
 
 use std::ops::Range;
 
@@ -8,7 +9,7 @@ use crate::actors::FrozenState;
 use crate::state::Ledger;
 use crate::state::messages::Erased;
 
-/// See the module. Clones share it.
+/// Watched by the tasks that delete records. Clones share the same channels.
 #[derive(Clone, Debug, Default)]
 pub struct GivenUp {
     /// The audit entries that have not expired.
@@ -23,12 +24,13 @@ pub struct GivenUp {
 #[derive(Clone, Debug, Default)]
 pub struct GivenUpMessages {
     pub erased: Erased,
-    /// How often messages came from another node. Erased ones may be among them.
+    /// How many times tables were imported from another node. An import may include erased
+    /// messages.
     pub imports: u64,
 }
 
 impl GivenUp {
-    /// Looks at the state as it is now.
+    /// Updates the ranges from the current state.
     pub fn note(&self, state: &impl FrozenState) {
         for (kept, ledger) in [
             (&self.audit, Ledger::Audit),
@@ -50,7 +52,7 @@ impl GivenUp {
         });
     }
 
-    /// Notes that another node has sent its ledgers.
+    /// Records that tables were imported from another node.
     pub fn imported(&self) {
         self.messages.send_modify(|known| known.imports += 1);
     }

@@ -1,8 +1,8 @@
-//! Who this node is, in the file `node.json` of its data directory.
+//! The node's identity, stored in `node.json` in its data directory.
 //!
-//! A node id stands for one log as long as the cluster exists. A node that lost its log but kept
-//! its id could vote against its own promises. So the log holds a fingerprint of the identity, and
-//! the two must match.
+//! A node id is tied to one log for the lifetime of the cluster. A node that lost its log but kept
+//! its id could contradict its earlier votes. The log therefore holds a fingerprint of the
+//! identity, and the two must match.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -26,11 +26,11 @@ pub struct Identity {
     /// The version of the data directory's format.
     pub format: u32,
     pub cluster_id: Uuid,
-    /// The node's number in the cluster. Never reused.
+    /// The Raft node id. Never reused.
     pub node_id: NodeId,
-    /// The node's name for clients and operators.
+    /// The id that clients and operators see.
     pub uuid: Uuid,
-    /// When the file was made. For people only.
+    /// When the file was created. Informational only.
     pub created: String,
 }
 
@@ -38,7 +38,7 @@ impl Identity {
     /// The first node of a new cluster.
     ///
     /// # Errors
-    /// The operating system gives no randomness.
+    /// The system's random number generator failed.
     pub fn found_cluster(node_id: NodeId) -> io::Result<Self> {
         let uuid = || random_uuid().map_err(io::Error::other);
         Ok(Self {
@@ -50,7 +50,7 @@ impl Identity {
         })
     }
 
-    /// A node that a cluster has added.
+    /// A node that has joined an existing cluster.
     pub fn joined(cluster_id: Uuid, node_id: NodeId, uuid: Uuid) -> Self {
         Self {
             format: FORMAT,
@@ -61,7 +61,7 @@ impl Identity {
         }
     }
 
-    /// The bytes that the log holds of it.
+    /// The form of the identity that is stored in the log.
     pub fn fingerprint(&self) -> Bytes {
         let node_id = self.node_id.to_be_bytes();
         [
@@ -87,7 +87,7 @@ impl Identity {
     /// The same node in a new cluster.
     ///
     /// # Errors
-    /// The operating system gives no randomness.
+    /// The system's random number generator failed.
     pub fn in_new_cluster(&self) -> io::Result<Self> {
         Ok(Self {
             cluster_id: random_uuid().map_err(io::Error::other)?,
@@ -98,7 +98,7 @@ impl Identity {
     /// Reads the file in `dir`, if there is one. Blocks.
     ///
     /// # Errors
-    /// The disk failed, or the file is damaged or has another format.
+    /// The disk failed, or the file is corrupt or has an unknown format.
     pub fn read(dir: &Path) -> io::Result<Option<Self>> {
         let path = dir.join(FILE);
         let text = match fs::read(&path) {

@@ -1,8 +1,8 @@
-//! The ledgers: data that the state refers to but does not hold in memory: audit entries, messages,
-//! payloads of PubSub, and the feed.
+//! The on-disk tables, for data that the state refers to but does not hold in memory: audit
+//! entries, messages, PubSub payloads and the change feed.
 //!
-//! Applying an entry yields ledger writes. The client may have its answer before they are written.
-//! So until then they are staged in memory, and reads see the staged writes on top of the engine.
+//! Applying an entry yields table writes, and the client may get its response before they reach the
+//! storage engine. Until then they are staged in memory, and reads overlay them on the engine.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,24 +19,23 @@ use super::throttle::Throttle;
 use super::writer::{Job, Writer};
 use crate::state::{Ledger, LedgerPut};
 
-/// How many bytes of a snapshot's ledgers are written at a time.
+/// How many bytes of a snapshot's tables are written at a time.
 const IMPORT_BATCH: usize = 256 * 1024;
 
-/// The pause after each batch, as a multiple of the time it took. Other nodes may use the same
-/// disk.
+/// The pause after each batch, as a multiple of the time it took. Other nodes may share the disk.
 const PAUSE_FACTOR: u32 = 1;
 
-/// Writes and reads the ledgers. Clones share them.
+/// Reads and writes the tables. Clones share them.
 #[derive(Clone)]
 pub struct Ledgers {
     engine: Arc<dyn LedgerReader>,
     staged: Arc<RwLock<Staged>>,
-    /// How many [`Kept`] there are.
+    /// The number of live [`Kept`] guards.
     kept: Arc<watch::Sender<usize>>,
 }
 
-/// As long as it lives, no record is deleted from the ledgers: somebody reads a state that refers to
-/// it.
+/// Blocks the deletion of table records while it lives, because an older state that refers to them
+/// is being read.
 pub struct Kept(Arc<watch::Sender<usize>>);
 
 impl Drop for Kept {
@@ -48,12 +47,12 @@ impl Drop for Kept {
 /// Writes that the engine may not have yet.
 #[derive(Default)]
 struct Staged {
-    /// The newest value of each key, with the number of the [`StagedWrites`] that brought it.
+    /// The newest value of each key, with the number of the [`StagedWrites`] that it came from.
     values: BTreeMap<(Space, u64), (u64, Bytes)>,
     next_number: u64,
 }
 
-/// Writes that readers see already. They must be queued next.
+/// Writes that are already visible to readers and must be queued next.
 #[must_use]
 #[derive(Debug, Default)]
 pub struct StagedWrites {
@@ -62,7 +61,6 @@ pub struct StagedWrites {
     ops: Vec<Op>,
 }
 
-/// The key space of a ledger.
 fn space_of(ledger: Ledger) -> Space {
     match ledger {
         Ledger::Audit => Space::Audit,
@@ -81,18 +79,18 @@ impl Ledgers {
         }
     }
 
-    /// Keeps all records that a state refers to which is read from now on.
+    /// Pauses deletions, which retains every record referred to by a state loaded after this call.
     pub fn keep(&self) -> Kept {
         self.kept.send_modify(|kept| *kept += 1);
         Kept(Arc::clone(&self.kept))
     }
 
-    /// Whether somebody reads a state of a while ago.
+    /// Whether deletions are paused because an older state is being read.
     pub fn are_kept(&self) -> bool {
         *self.kept.borrow() > 0
     }
 
-    /// Waits until records may be deleted. Decide before which ones.
+    /// Waits until records may be deleted. Choose the records before calling this.
     pub async fn unkept(&self) {
         let mut kept = self.kept.subscribe();
         let _ = kept.wait_for(|kept| *kept == 0).await; // the sender lives as long as `self`
@@ -106,7 +104,7 @@ impl Ledgers {
         self.staged.write().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Shows writes to readers. Queue them with [`Ledgers::queue`] in the same order.
+    /// Makes writes visible to readers. Queue them with [`Ledgers::queue`] in the same order.
     pub fn stage(&self, puts: Vec<LedgerPut>) -> StagedWrites {
         let mut staged = self.staged_mut();
         let number = staged.next_number;
@@ -146,7 +144,7 @@ impl Ledgers {
             .await
     }
 
-    /// Forgets staged values that the engine has now. A value that was staged again later stays.
+    /// Drops staged values that have reached the engine, unless they were staged again since.
     fn unstage(&self, number: u64, keys: &[(Space, u64)]) {
         let mut staged = self.staged_mut();
         for key in keys {
@@ -156,7 +154,7 @@ impl Ledgers {
         }
     }
 
-    /// The key after the last one of a ledger, or 0.
+    /// The key after the last one in a table, or 0.
     ///
     /// # Errors
     /// The disk failed.
@@ -165,11 +163,11 @@ impl Ledgers {
         Ok(newest.first().map_or(0, |(key, _)| key + 1))
     }
 
-    /// Writes the ledger records of a snapshot that is about to be installed. Durable when it
-    /// returns.
+    /// Writes the table records of a snapshot that is about to be installed. They are durable when
+    /// this returns.
     ///
     /// # Errors
-    /// The writer has failed or is stopped, or the records are damaged.
+    /// The writer has failed or is stopped, or the records are corrupt.
     pub async fn import(&self, writer: &Writer, received: ReceivedLedgers) -> io::Result<()> {
         let runtime = tokio::runtime::Handle::current();
         let writer = writer.clone();
@@ -214,7 +212,8 @@ impl LedgerReader for Ledgers {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
-        // Staged values first: one reaches the engine before it is unstaged, so none is missed.
+        // Read staged values first. A value reaches the engine before it is unstaged, so none is
+        // missed.
         let staged: Vec<(u64, Bytes)> = self
             .staged()
             .values

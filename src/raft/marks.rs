@@ -1,7 +1,7 @@
-//! Stores the marks of an archived message behind its value.
+//! Stores an archived message's index keys after its value.
 //!
-//! The index by mark is made again from the archive when it is lost. What the marks were made of
-//! may have changed by then: an account may be gone.
+//! A lost index is rebuilt from the archive. The keys cannot be derived again then, because their
+//! inputs may have changed: an account may have been deleted.
 
 use std::io;
 use std::ops::Range;
@@ -14,7 +14,7 @@ use crate::state::Mark;
 
 const MARK: usize = size_of::<Mark>();
 
-/// The value with its marks behind it, and their number in the last byte.
+/// Appends the index keys to the value, followed by their count as one byte.
 pub fn append(mut value: Vec<u8>, marks: &[Mark]) -> Vec<u8> {
     let count = u8::try_from(marks.len()).unwrap_or(u8::MAX);
     value.reserve_exact(marks.len() * MARK + 1);
@@ -25,12 +25,12 @@ pub fn append(mut value: Vec<u8>, marks: &[Mark]) -> Vec<u8> {
     value
 }
 
-/// Takes apart what [`append`] gave.
+/// The inverse of [`append`].
 ///
 /// # Errors
-/// The bytes are damaged.
+/// The bytes are corrupt.
 pub fn split(mut stored: Bytes) -> io::Result<(Bytes, Vec<Mark>)> {
-    let short = || damaged("an archived message is too short for its marks");
+    let short = || damaged("an archived message is too short for its index keys");
     let (count, rest) = stored.split_last().ok_or_else(short)?;
     let length = rest.len().checked_sub(usize::from(*count) * MARK);
     let length = length.ok_or_else(short)?;
@@ -40,7 +40,7 @@ pub fn split(mut stored: Bytes) -> io::Result<(Bytes, Vec<Mark>)> {
     Ok((stored, marks))
 }
 
-/// Reads the ledgers as the state wrote them: without marks.
+/// Reads the tables as the state wrote them, without the appended index keys.
 pub struct LedgerValues(pub Ledgers);
 
 fn value(space: Space, stored: Bytes) -> io::Result<Bytes> {

@@ -1,9 +1,9 @@
-//! The replicated log: Raft, its disk, and the way from committed entries to the replicated state.
+//! The replicated log: Raft, its storage, and applying committed entries to the replicated state.
 //!
 //! ```text
 //! openraft ── append, vote, committed, purge ──▶ log_store ──▶ writer (one thread) ──▶ storage
 //!          ── committed entries ──▶ state_machine ──▶ the replica (see `actors`)
-//!                                        ├─ ledger writes ──▶ ledgers ──▶ writer
+//!                                        ├─ table writes ───▶ tables ───▶ writer
 //!                                        │                       └─ messages by user ──▶ index
 //!                                        └─ frozen state ──▶ snapshot (a file)
 //! ```
@@ -64,5 +64,5 @@ pub use types::{LogId, NodeId, Payload};
 #[cfg(test)]
 pub use {peer_addresses::member_addresses, progress::Progress, start::settings};
 
-/// The node of this server.
+/// The Raft node with the real state machine.
 pub type Node = RaftNode<crate::actors::Actors>;

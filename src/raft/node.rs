@@ -31,7 +31,7 @@ use crate::telemetry::health::Findings;
 /// openraft's handle for this node.
 pub type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;
 
-/// See the module. Clones are handles to the same node.
+/// A running Raft node. Clones are handles to the same node.
 pub struct RaftNode<R: Replica> {
     pub(super) inner: Arc<Inner<R>>,
 }
@@ -60,11 +60,11 @@ pub(super) struct Inner<R: Replica> {
     pub divergence: DivergenceGuard,
     pub workers: Workers,
     pub findings: Findings,
-    /// Empty once the node is closed.
+    /// `None` once the node is closed.
     pub running: Mutex<Option<Running>>,
 }
 
-/// What [`RaftNode::close`] ends and releases.
+/// What [`RaftNode::close`] stops and releases.
 pub(super) struct Running {
     pub _lock: Arc<Lock>,
     pub tasks: Vec<JoinHandle<()>>,
@@ -80,12 +80,12 @@ impl<R: Replica> RaftNode<R> {
         &self.inner.identity
     }
 
-    /// The ledgers. A client that has its answer finds what it wrote. Reads block on the disk.
+    /// The tables. A write is visible once its client has the response. Reads block on the disk.
     pub fn ledgers(&self) -> Arc<dyn LedgerReader> {
         Arc::new(LedgerValues(self.inner.ledgers.clone()))
     }
 
-    /// Finds archived messages by their marks.
+    /// Finds archived messages by index key.
     pub fn archive_index(&self) -> &ArchiveIndex {
         &self.inner.index
     }
@@ -95,20 +95,20 @@ impl<R: Replica> RaftNode<R> {
         &self.inner.workers
     }
 
-    /// What the health checks of this node have found, from all layers.
+    /// The results of this node's health checks, from all layers.
     pub fn findings(&self) -> &Findings {
         &self.inner.findings
     }
 
-    /// The bytes of uploaded files.
+    /// The store of uploaded files.
     pub fn files(&self) -> &FileStore {
         &self.inner.files
     }
 
-    /// The key after the last one of a ledger. Blocks on the disk.
+    /// The key after the last one in a table. Blocks on the disk.
     ///
-    /// Entries beyond the state do not count. They came with a snapshot that was never installed,
-    /// and another history may have followed since.
+    /// Records beyond the state's range do not count. They came with a snapshot that was never
+    /// installed, and a different history may have followed since.
     pub(super) fn ledger_end(&self, ledger: Ledger) -> io::Result<u64> {
         let end = self.inner.ledgers.end(ledger)?;
         Ok(end.min(self.inner.replica.ledger_keys(ledger).end))
@@ -143,11 +143,12 @@ impl<R: Replica> RaftNode<R> {
             .eq([me])
     }
 
-    /// Waits until the node stops because its disk failed, or its state is not consistent or has
+    /// Waits until the node stops because its disk failed or its state is inconsistent or has
     /// diverged, and returns the reason. Also returns when the node is closed.
     pub async fn stopped(&self) -> String {
         let metrics = self.inner.raft.metrics();
-        // The server metrics change seldom, the others with every entry. Both end with the node.
+        // Watch the server metrics, which rarely change; the others change with every entry. Both
+        // channels close when the node stops.
         let mut server_metrics = self.inner.raft.server_metrics();
         loop {
             if let Err(fatal) = &metrics.borrow_watched().running_state {
@@ -155,7 +156,7 @@ impl<R: Replica> RaftNode<R> {
                 return diverged.unwrap_or_else(|| fatal.to_string());
             }
             if server_metrics.changed().await.is_err() {
-                return self.fatal_error_or("the node has ended".to_owned());
+                return self.fatal_error_or("the node has stopped".to_owned());
             }
         }
     }
@@ -171,8 +172,8 @@ impl<R: Replica> RaftNode<R> {
         }
     }
 
-    /// Stops the node, writes and syncs what is queued, and releases the data directory. Ledger
-    /// readers get errors from now on. A second call does nothing.
+    /// Stops the node, flushes and syncs queued writes, and releases the data directory. Table
+    /// readers get errors afterwards. Idempotent.
     ///
     /// # Errors
     /// The disk failed, now or before.
@@ -186,7 +187,7 @@ impl<R: Replica> RaftNode<R> {
             task.abort();
         }
         let index = self.inner.index.clone();
-        let _ = tokio::task::spawn_blocking(move || index.close()).await; // it can be made again
+        let _ = tokio::task::spawn_blocking(move || index.close()).await; // the index can be rebuilt
         let written = self.inner.writer.stop().await;
         self.inner.tracker.close();
         drop(running);

@@ -1,7 +1,7 @@
-//! Files in a data directory belong to the owner of the directory, whoever made them.
+//! Keeps the files in a data directory owned by the directory's owner, whoever created them.
 //!
-//! root runs commands such as `hearth recover`. Afterwards the service must be able to read what
-//! they have written, and it has a user of its own.
+//! Commands such as `hearth recover` are often run as root. The service runs as its own user and
+//! must be able to read what they wrote.
 
 use std::fs::{self, File};
 use std::io;
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use rustix::fs::{Access, access};
 
-/// A locked data directory. When it is released, its owner gets what root has made in it.
+/// A locked data directory. On release, files that root created are chowned to its owner.
 #[derive(Debug)]
 pub struct Lock {
     dir: PathBuf,
@@ -18,7 +18,7 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// `file` is locked, and lies in `dir`.
+    /// `file` is the locked file in `dir`.
     pub fn new(dir: &Path, file: File) -> Self {
         Self {
             dir: dir.to_owned(),
@@ -33,12 +33,12 @@ impl Drop for Lock {
             && let Err(error) = give_to_owner(&self.dir)
         {
             let dir = self.dir.display();
-            tracing::warn!(%error, "cannot give the new files in {dir} to the owner of the directory");
+            tracing::warn!(%error, "cannot chown the new files in {dir} to the owner of the directory");
         }
     }
 }
 
-/// Gives the owner of `dir` everything in it that belongs to root.
+/// Chowns everything in `dir` that belongs to root to the owner of `dir`.
 fn give_to_owner(dir: &Path) -> io::Result<()> {
     let owner = fs::metadata(dir)?;
     if owner.uid() == 0 {
@@ -46,7 +46,7 @@ fn give_to_owner(dir: &Path) -> io::Result<()> {
     }
     for path in contents(dir) {
         let found = fs::symlink_metadata(&path)?;
-        // A file with a second name may be one that the owner must not have.
+        // Skip hard links: they may lead to a file that the owner must not get.
         if found.uid() == 0 && (found.is_dir() || found.nlink() == 1) {
             lchown(&path, Some(owner.uid()), Some(owner.gid()))?;
         }
@@ -54,7 +54,7 @@ fn give_to_owner(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// The first file or directory in `dir` that this process may not use.
+/// The first file or directory in `dir` that this process cannot both read and write.
 pub fn first_forbidden(dir: &Path) -> Option<PathBuf> {
     let mut all = contents(dir);
     all.insert(0, dir.to_owned());

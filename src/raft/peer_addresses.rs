@@ -1,9 +1,9 @@
 //! The addresses of the other members.
 //!
-//! They stand in the membership, which only a leader can change. If most of a cluster restarts at
-//! new addresses, there is no leader until the nodes find each other. So a node may also report its
-//! own address. The report counts until the membership changes or the node cannot be reached there.
-//! Both ends of a connection prove who they are.
+//! Addresses are part of the Raft membership, which only a leader can change. If most of a cluster
+//! restarts at new addresses, there is no leader until the nodes find each other, so a node may
+//! also report its own address. The report applies until the membership changes or the node is
+//! unreachable there. Mutual TLS authenticates both ends of every connection.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,7 +13,7 @@ use openraft::impls::BasicNode;
 use super::address::Address;
 use super::types::NodeId;
 
-/// See the module. Clones share the same addresses.
+/// Clones share the same addresses.
 #[derive(Clone, Debug, Default)]
 pub struct PeerAddresses {
     known: Arc<Mutex<Known>>,
@@ -40,7 +40,7 @@ impl PeerAddresses {
             .cloned()
     }
 
-    /// A node has proved its identity and reports its address. Ignored if it is not a member.
+    /// Records the address that an authenticated node reports. Ignored if it is not a member.
     pub fn report(&self, node: NodeId, at: &str) {
         let mut known = self.known();
         let Some(listed) = known.membership.get(&node) else {
@@ -53,12 +53,12 @@ impl PeerAddresses {
         }
     }
 
-    /// The node cannot be reached at the reported address.
+    /// Drops a reported address at which the node is unreachable.
     pub fn forget_report(&self, node: NodeId) {
         self.known().reported.remove(&node);
     }
 
-    /// The membership has changed.
+    /// Updates the addresses after a membership change.
     pub fn set_members(&self, members: HashMap<NodeId, String>) {
         let mut known = self.known();
         let Known {
@@ -96,7 +96,7 @@ mod tests {
     fn a_reported_address_counts_until_the_node_is_unreachable_or_the_membership_changes() {
         let peer_addresses = PeerAddresses::default();
         peer_addresses.report(2, "early:1");
-        assert_eq!(peer_addresses.get(2), None, "it is no member");
+        assert_eq!(peer_addresses.get(2), None, "it is not a member");
         peer_addresses.set_members(members(&[(1, "a:1"), (2, "b:1")]));
         assert_eq!(peer_addresses.get(2).unwrap(), "b:1");
         peer_addresses.report(2, "c:1");

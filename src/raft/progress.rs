@@ -16,8 +16,8 @@ pub struct Progress {
 #[derive(Debug, Default)]
 struct Inner {
     applied: AtomicU64,
-    /// The waiting tasks, by the index they wait for and a number. The listeners bound how many
-    /// there are.
+    /// The waiting tasks, keyed by the awaited index and a sequence number. The listeners' limits
+    /// bound their count.
     waiting: Mutex<BTreeMap<(u64, u64), oneshot::Sender<()>>>,
     next_number: AtomicU64,
 }
@@ -28,7 +28,7 @@ impl Inner {
     }
 }
 
-/// Removes a waiting task, also if its wait is cancelled.
+/// Deregisters a waiting task, even if its wait is cancelled.
 struct WaitGuard<'a> {
     inner: &'a Inner,
     key: (u64, u64),
@@ -45,7 +45,7 @@ impl Progress {
         self.inner.applied.load(Ordering::Acquire)
     }
 
-    /// Notes that readers see everything up to `index`, and wakes the tasks that waited for it.
+    /// Records that readers see everything up to `index`, and wakes the tasks waiting for it.
     pub fn reached(&self, index: u64) {
         self.inner.applied.fetch_max(index, Ordering::AcqRel);
         let reached = {

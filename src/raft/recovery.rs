@@ -1,9 +1,8 @@
-//! Disaster recovery: turns one surviving node into a new cluster after a majority is lost for
-//! good.
+//! Disaster recovery: turns one surviving node into a new cluster after quorum is permanently lost.
 //!
-//! The new cluster gets a new id, so old nodes that come back are refused and cannot vote in it.
-//! Entries that only the lost nodes had are gone. So the operator should choose the survivor whose
-//! log ends last.
+//! The new cluster gets a new id, so old nodes that come back are rejected and cannot vote in it.
+//! Entries that only the lost nodes had are gone, so the operator should choose the survivor with
+//! the longest log.
 //!
 //! The submodules hold the other offline tools: listing log entries, and skipping one.
 
@@ -43,7 +42,7 @@ pub struct StoppedNode {
 }
 
 impl StoppedNode {
-    /// Opens the directory and changes nothing. Blocks.
+    /// Opens the directory without changing it. Blocks.
     ///
     /// # Errors
     /// See [`OpenError`].
@@ -153,11 +152,11 @@ impl StoppedNode {
         let me = identity.node_id;
         if self.voters() == [me] {
             return Err(OpenError::NotRecovered(format!(
-                "node {me} is the only voter and needs nobody else: start it"
+                "node {me} is the only voter and needs no recovery: start it"
             )));
         }
         let last = self.last().ok_or_else(|| {
-            OpenError::NotRecovered(format!("node {me} has nothing to be recovered"))
+            OpenError::NotRecovered(format!("node {me} has no data to recover"))
         })?;
         let written = async {
             let renamed = identity.in_new_cluster()?;

@@ -1,19 +1,18 @@
-//! Decides how much log is kept after a snapshot covers it.
+//! Log retention: how much of the log is kept after a snapshot covers it.
 //!
-//! A node that was away catches up from the leader's log. If that is purged, it must load the whole
-//! state instead. So the newest log is kept: that of the last ten minutes, but only up to a number
-//! of bytes.
+//! A lagging node catches up from the leader's log. If those entries are purged, it must load a
+//! whole snapshot instead. So the last ten minutes of the log are retained, up to a size limit.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// Older log may be purged.
+/// Older entries may be purged.
 const MAX_AGE: Duration = Duration::from_secs(600);
 
-/// How exactly age and size are known: a limit has this many checkpoints.
+/// The granularity of tracking: each of the age and size limits spans this many checkpoints.
 const PRECISION: u32 = 64;
 
-/// A part of the log, in the order of the log.
+/// A run of consecutive log entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogPart {
     /// The index of its last entry.
@@ -21,7 +20,7 @@ pub struct LogPart {
     pub bytes: u64,
 }
 
-/// The log that is kept. Its checkpoints begin with the newest one that may be purged.
+/// The retained log. Its first checkpoint is the newest one that may be purged.
 #[derive(Debug)]
 pub struct KeptLog {
     max_bytes: u64,
@@ -30,7 +29,7 @@ pub struct KeptLog {
     checkpoints: VecDeque<Checkpoint>,
 }
 
-/// What was known when the log ended at `last`.
+/// The total size and the time when the log ended at `last`.
 #[derive(Debug)]
 struct Checkpoint {
     last: u64,
@@ -47,8 +46,8 @@ impl KeptLog {
         }
     }
 
-    /// Notes the next part. A part that is known already is ignored: after a restart the log is
-    /// read first, and then applied.
+    /// Records the next part. Known parts are ignored, because after a restart the log is first
+    /// read and then replayed.
     pub fn add(&mut self, part: LogPart, now: Instant) {
         let newest = self.checkpoints.back();
         if newest.is_some_and(|newest| part.last <= newest.last) {
@@ -76,7 +75,7 @@ impl KeptLog {
         self.is_old(oldest, now).then_some(oldest.last)
     }
 
-    /// Of the checkpoints that may be purged only the newest counts.
+    /// Drops all purgeable checkpoints but the newest.
     fn forget_old(&mut self, now: Instant) {
         while self
             .checkpoints

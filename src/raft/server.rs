@@ -1,4 +1,4 @@
-//! Answers the Raft requests of other nodes.
+//! The gRPC server for other nodes' Raft RPCs.
 
 use std::io;
 use std::pin::Pin;
@@ -26,7 +26,7 @@ use crate::wire::raft::{
 };
 use crate::wire::{NodeName, Peer};
 
-/// How many parts of a snapshot wait to be written.
+/// How many received snapshot parts may wait to be written.
 const QUEUE: usize = 4;
 
 /// The gRPC service. It refuses requests until its node has started.
@@ -35,15 +35,15 @@ pub struct RaftService<R: Replica> {
 }
 
 impl<R: Replica> RaftService<R> {
-    /// Answers for `node` once that is set.
+    /// Serves `node` once it is set.
     pub fn new(node: Arc<OnceLock<RaftNode<R>>>) -> RaftServer<Self> {
         RaftServer::new(Self { node })
             .max_decoding_message_size(MAX_MESSAGE)
             .max_encoding_message_size(MAX_MESSAGE)
     }
 
-    /// The node and the caller's number. The caller's certificate must name a node of the same
-    /// cluster.
+    /// Returns the node and the caller's node id. The caller's certificate must name a node of the
+    /// same cluster.
     fn authorize<T>(&self, request: &Request<T>) -> Result<(&RaftNode<R>, NodeId), Status> {
         let node = self
             .node
@@ -166,7 +166,7 @@ impl<R: Replica> Raft for RaftService<R> {
         let snapshot = receive(node, head.length, meta.clone(), parts, Arc::clone(&check)).await?;
         let snapshot = snapshot.map_err(|error| {
             tracing::warn!(from, %error, "refused a snapshot");
-            Status::aborted(format!("the snapshot cannot be kept: {error}"))
+            Status::aborted(format!("the snapshot cannot be stored: {error}"))
         })?;
         let answer = node
             .raft()
@@ -180,8 +180,8 @@ impl<R: Replica> Raft for RaftService<R> {
     }
 }
 
-/// The requests, until the connection breaks, or a request is invalid or shows that this node has
-/// diverged. The receiver gets the error.
+/// Decodes requests until the connection breaks, or a request is invalid or shows that this node
+/// has diverged. The error is sent to the returned receiver.
 fn decode<R: Replica>(
     node: RaftNode<R>,
     incoming: Streaming<AppendRequest>,
@@ -218,8 +218,8 @@ fn checked<R: Replica>(
     Ok(request)
 }
 
-/// Writes an incoming snapshot to disk and verifies it. The outer error is one of the connection,
-/// the inner one is one of the snapshot or the disk.
+/// Writes an incoming snapshot to disk and verifies it. The outer error is a connection error; the
+/// inner one is a snapshot or disk error.
 async fn receive<R: Replica>(
     node: &RaftNode<R>,
     length: u64,
@@ -266,5 +266,5 @@ fn write<R: Replica>(
             _ => return Err(storage::damaged("an unknown part of a snapshot")),
         }
     }
-    Err(storage::damaged("a snapshot ends too soon"))
+    Err(storage::damaged("the snapshot is truncated"))
 }

@@ -42,14 +42,14 @@ use crate::state::Ledger;
 use crate::telemetry::health::Findings;
 use crate::wire::Dialer;
 
-/// The number of the node that creates a cluster. Other nodes are numbered by the log index of the
-/// entry that added them.
+/// The id of the node that bootstraps a cluster. Any other node's id is the log index of the entry
+/// that added it.
 pub const FOUNDER: NodeId = 1;
 
-/// Whether a node stands alone or belongs to a cluster.
+/// Whether a node runs standalone or in a cluster.
 #[derive(Debug)]
 pub enum StartMode {
-    /// The node is the only member. In a new directory it creates a cluster of itself.
+    /// The node is the only member. In a new directory it bootstraps a single-node cluster.
     Standalone,
     /// The node belongs to a cluster or creates one.
     Clustered {
@@ -92,7 +92,7 @@ impl StartMode {
         }
     }
 
-    /// What the first membership says of this node, if it is the founder.
+    /// This node's entry in the initial membership, if it bootstraps the cluster.
     fn founding_member(&self, identity: &Identity) -> Option<BasicNode> {
         if identity.node_id != FOUNDER {
             return None;
@@ -115,9 +115,9 @@ impl StartMode {
 
 /// Opens the data directory `dir`, or creates it as `mode` says, and starts its node.
 ///
-/// If the node is the only voter, it leads and has applied everything it had committed when this
+/// If the node is the only voter, it is the leader and has applied all committed entries when this
 /// returns. Otherwise it has applied what it knows to be committed, and learns the rest from the
-/// others.
+/// other nodes.
 ///
 /// Must be called on a multi-threaded tokio runtime, which then runs the node.
 ///
@@ -208,7 +208,8 @@ async fn start<R: Replica>(
     let network = mode.network(&identity, &deps, peer_addresses.clone());
     let mut settings = settings(&identity.cluster_id.to_string()).map_err(OpenError::Raft)?;
     if matches!(mode, StartMode::Standalone) {
-        // It sends no heartbeats, but elects itself at the first tick, which this interval scales.
+        // A standalone node sends no heartbeats, but elects itself at the first tick, which scales
+        // with this interval.
         settings.heartbeat_interval = 200;
     }
     let divergence = DivergenceGuard::new(dir, log.clone());
@@ -256,7 +257,7 @@ async fn start<R: Replica>(
     Ok(node)
 }
 
-/// Starts the workers that index the ledgers and delete what the state no longer refers to.
+/// Starts the workers that index the tables and delete records that the state no longer refers to.
 fn start_ledger_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
     let (ledgers, writer, given_up) = (&deps.ledgers, &deps.writer, &deps.given_up);
     let indexer = Indexer::new(deps.index.clone(), writer.clone());
@@ -282,8 +283,8 @@ fn start_ledger_workers<R: Replica>(workers: &Workers, deps: &Dependencies<R>) {
     workers.spawn(Worker::per_node("payload-sweeper"), sweeper);
 }
 
-/// Writes the identity to the log first and to its file then. So the file never names a log that
-/// does not exist.
+/// Writes the identity to the log before writing its file, so the file never names a log that does
+/// not exist.
 async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::Result<()> {
     writer
         .write(vec![Op::Put {
@@ -301,7 +302,7 @@ async fn save_identity(dir: &Path, writer: &Writer, identity: &Identity) -> io::
 /// openraft's configuration. The timeouts leave room for a disk that stalls.
 ///
 /// # Errors
-/// The numbers contradict each other.
+/// openraft rejects the configuration.
 pub fn settings(cluster: &str) -> Result<Config, String> {
     let settings = Config {
         cluster_name: cluster.to_owned(),
@@ -310,20 +311,21 @@ pub fn settings(cluster: &str) -> Result<Config, String> {
         heartbeat_interval: 800,
         election_timeout_min: 1000,
         election_timeout_max: 2000,
-        // For the whole transfer, with ledgers and installation. A node that dies is noticed by its
-        // connection.
+        // Covers the whole transfer, including tables and installation. A dead peer is detected by
+        // its connection instead.
         install_snapshot_timeout: 86_400_000,
         enable_pre_vote: Some(true),
-        // A leader that restarts must be elected anew. It may not know its last committed entries.
+        // A restarted leader must be re-elected, because it may not know its last committed
+        // entries.
         enable_leader_restore: Some(false),
         max_payload_entries: 1024,
         snapshot_policy: SnapshotPolicy::Never,
         // See [`purge_log`].
         max_in_snapshot_log_to_keep: u64::MAX,
         api_channel_size: Some(4096),
-        // A follower may have fewer entries than before: a copy of its data directory, or an old
-        // one, may have run in its place for a moment. It gets the entries again. A node that has
-        // really lost its log does not start.
+        // A follower's log may shrink: a copy of its data directory, or an old one, may briefly
+        // have run in its place. The leader then resends the entries. A node that has really lost
+        // its log does not start.
         allow_log_reversion: Some(true),
         ..Config::default()
     };
@@ -372,8 +374,8 @@ async fn follow_membership<R: Replica>(raft: Raft<R>, peer_addresses: PeerAddres
     }
 }
 
-/// Creates the cluster if this is a new founder. An only voter waits until it leads and has applied
-/// its log.
+/// Initializes the cluster if this node bootstraps it. If it is the only voter, waits until it is
+/// the leader and has applied its log.
 async fn take_part<R: Replica>(node: &RaftNode<R>, mode: &StartMode) -> Result<(), OpenError> {
     let (raft, identity) = (node.raft(), node.identity());
     if let Some(member) = mode.founding_member(identity) {

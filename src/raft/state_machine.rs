@@ -31,14 +31,14 @@ use crate::actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
 use crate::state::Ledger;
 use crate::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 
-/// The most entries that are applied before readers see them.
+/// Maximum number of entries applied before they are published to readers.
 const MAX_BATCH: u64 = 1024;
 
-/// A tracked batch with more ledger bytes counts as applied only once they are written, because
-/// writing them may be what exhausts the memory.
+/// A tracked batch with more table bytes than this counts as applied only once they are written,
+/// because writing them may be what exhausts the memory.
 const LARGE_LEDGER_WRITE: usize = 16 * 1024 * 1024;
 
-/// What the state machine works with. Clones share it.
+/// The components that the state machine uses. Clones share them.
 pub struct Dependencies<R> {
     pub replica: Arc<R>,
     pub writer: Writer,
@@ -48,7 +48,7 @@ pub struct Dependencies<R> {
     pub growth: Arc<LogGrowth>,
     pub progress: Progress,
     pub given_up: GivenUp,
-    /// What the newest snapshot of this node refers to.
+    /// The payloads that this node's newest snapshot refers to.
     pub payloads: watch::Sender<UsedPayloads>,
 }
 
@@ -69,7 +69,7 @@ impl<R> Clone for Dependencies<R> {
 }
 
 impl<R: Replica> Dependencies<R> {
-    /// Tells those who work on the ledgers what the state refers to.
+    /// Notifies the indexer and the cleanup workers of the table ranges that the state refers to.
     fn note_ledgers(&self) {
         let archived = self.replica.ledger_keys(Ledger::Archive);
         self.index.set_archived(archived);
@@ -77,7 +77,7 @@ impl<R: Replica> Dependencies<R> {
     }
 }
 
-/// See the module.
+/// Implements [`RaftStateMachine`] on top of a [`Replica`].
 pub struct StateMachine<R> {
     deps: Dependencies<R>,
     /// The last applied entry and the membership as of then.
@@ -98,7 +98,7 @@ struct EntryBatch {
 }
 
 impl<R: Replica> StateMachine<R> {
-    /// With an empty state; see [`StateMachine::recover`].
+    /// Starts with an empty state; see [`StateMachine::recover`].
     pub fn new(deps: Dependencies<R>) -> Self {
         Self {
             deps,
@@ -117,7 +117,7 @@ impl<R: Replica> StateMachine<R> {
     /// openraft would do the same, but in steps of 64 entries, which takes several times as long.
     ///
     /// # Errors
-    /// The disk failed, the log is damaged, or the state is not consistent.
+    /// The disk failed, the log is corrupt, or the state is inconsistent.
     pub async fn recover(&mut self, log: &mut LogStore) -> io::Result<()> {
         if let Some(StoredSnapshot { meta, file }) = self.deps.snapshots.newest() {
             self.install_snapshot(&meta, file).await?;
@@ -147,7 +147,7 @@ impl<R: Replica> StateMachine<R> {
         batch.responders.extend(responder);
     }
 
-    /// Whether the batch may take the entry that follows it.
+    /// Whether the next entry may join the batch.
     fn can_grow(&self, batch: &EntryBatch) -> bool {
         let is_suspect = |index| self.tracker.is_suspect(index);
         let last = batch.last.map_or(0, |id| id.index);
@@ -193,8 +193,8 @@ impl<R: Replica> StateMachine<R> {
     }
 }
 
-/// Completes a batch: first readers see its ledger writes, then its state, and then its proposers
-/// are answered.
+/// Completes a batch in order: readers see its table writes, then its state, and then its proposers
+/// get their responses.
 struct BatchCompletion {
     ledgers: Ledgers,
     progress: Progress,
@@ -243,8 +243,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
             let mut batch = EntryBatch::default();
             self.add(&mut batch, first);
             while self.can_grow(&batch) {
-                // Takes only entries that are there already: an answer must not wait for the next
-                // one.
+                // Take only entries that are ready: a response must not wait for the next entry.
                 let Some(Some(next)) = entries.try_next().now_or_never().transpose()? else {
                     break;
                 };
@@ -297,7 +296,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
     }
 }
 
-/// Replaces the state by that of a snapshot.
+/// Replaces the state with that of a snapshot.
 async fn restore<R: Replica>(replica: Arc<R>, index: u64, file: SnapshotFile) -> io::Result<()> {
     let runtime = tokio::runtime::Handle::current();
     blocking(move || {
@@ -311,8 +310,8 @@ async fn restore<R: Replica>(replica: Arc<R>, index: u64, file: SnapshotFile) ->
     .await
 }
 
-/// Publishes a snapshot from another node. After a restart the snapshot is our own newest one, and
-/// nothing is done.
+/// Publishes a snapshot from another node. Does nothing after a restart, when the snapshot is
+/// already our newest one.
 fn make_newest(
     store: &SnapshotStore,
     meta: &SnapshotMeta,
@@ -361,8 +360,8 @@ impl<R: Replica> RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder<R> {
             Ok((store.write(&meta, frozen.records())?, payloads))
         };
         let (unpublished, payloads) = blocking(write).await?;
-        // Once the snapshot is published, the log up to it may be purged. The ledgers must be
-        // durable up to there first.
+        // Once the snapshot is published, the log up to it may be purged, so the tables must first
+        // be durable up to that point.
         self.deps.writer.barrier().await?;
         let store = Arc::clone(&self.deps.snapshots);
         let stored = blocking(move || store.publish(unpublished)).await?;
@@ -385,6 +384,6 @@ async fn blocking<T: Send + 'static>(
 }
 
 fn stop(error: FatalError) -> io::Error {
-    tracing::error!(%error, "the replicated state is not consistent; this node stops");
+    tracing::error!(%error, "the replicated state is not consistent; stopping this node");
     io::Error::other(error)
 }

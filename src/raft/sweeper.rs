@@ -1,11 +1,11 @@
-//! Deletes payloads of PubSub that no item has any more.
+//! Garbage collection of PubSub payloads that no item refers to any more.
 //!
-//! Items are replaced and removed all the time, so such payloads are everywhere between the others.
-//! After each snapshot, all that have come since the last one are looked at, and a part of the older
-//! ones. Until then they only take disk space.
+//! Items are constantly replaced and removed, so unused payloads are scattered among the live ones.
+//! After each snapshot, the sweeper checks all payloads added since the previous one, and a slice
+//! of the older ones. Until then they only take disk space.
 //!
-//! The snapshot says what is in use. The state of the moment may not: after a crash a node begins
-//! with the snapshot again, and items must find their payloads.
+//! Liveness is decided by the snapshot, not by the current state: after a crash the node restarts
+//! from the snapshot, whose items must still find their payloads.
 
 use std::io;
 use std::ops::Range;
@@ -19,11 +19,11 @@ use super::storage::{LedgerReader, Op, Order, Space};
 use super::writer::Writer;
 use crate::base::worker::{self, Next, RunResult, Task};
 
-/// How many payloads are read in one step. Each may have some hundred kilobytes.
+/// How many payloads are read in one step. Each may be several hundred kilobytes.
 const STEP: usize = 16;
-/// After so many snapshots, every older payload was looked at,
+/// Every older payload is checked once in this many snapshots.
 const ROUNDS: usize = 16;
-/// or sooner if there are few.
+/// The minimum number of older payloads checked per snapshot.
 const PART_MIN: usize = 4096;
 
 /// The pause after a step, as a multiple of the time that the step took.
@@ -33,22 +33,22 @@ const MAX_PAUSE: Duration = Duration::from_millis(100);
 /// The payloads that a snapshot refers to.
 #[derive(Clone, Debug, Default)]
 pub struct UsedPayloads {
-    /// In order.
+    /// Sorted.
     pub numbers: Vec<u64>,
     /// The number after the newest one, whether it is in use or not.
     pub end: u64,
 }
 
-/// Deletes whatever the newest snapshot does not refer to.
+/// The background task that deletes payloads that the newest snapshot does not refer to.
 pub struct PayloadSweeper {
     sweeper: Sweeper,
     snapshots: watch::Receiver<UsedPayloads>,
-    /// Whether there is a snapshot that has not been swept for.
+    /// Whether there has been a snapshot since the last sweep.
     is_due: bool,
 }
 
 impl PayloadSweeper {
-    /// `known` is the end of the ledger at the start.
+    /// `initial_end` is the end of the table at startup.
     pub fn new(
         ledgers: Ledgers,
         writer: Writer,
@@ -89,9 +89,9 @@ impl Task for PayloadSweeper {
 struct Sweeper {
     ledgers: Ledgers,
     writer: Writer,
-    /// Where the next part of the older payloads begins.
+    /// Where the next slice of older payloads begins.
     next_old: u64,
-    /// The first one that has come since the last snapshot.
+    /// The first payload added since the last snapshot.
     first_new: u64,
 }
 
@@ -107,7 +107,7 @@ impl Sweeper {
         Ok(())
     }
 
-    /// Looks at `most` payloads. Returns the number of the next one, if there may be more.
+    /// Checks about `limit` payloads. Returns the number of the next one, if there may be more.
     async fn sweep(
         &self,
         used: &[u64],

@@ -1,23 +1,23 @@
-//! Slows down background work, so that a node serves clients while it helps another one to catch
+//! Throttles background work, so that a node keeps serving clients while it helps another one catch
 //! up.
 //!
-//! Nothing tells whether clients need the disk or the processor right now. But work takes longer
-//! when they do, so a pause in proportion to the work adapts by itself.
+//! There is no direct signal that clients need the disk or the CPU. But the work takes longer when
+//! they do, so a pause proportional to the work adapts by itself.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
-/// Pauses after each piece of work.
+/// Pauses after each unit of work.
 pub struct Throttle {
     factor: u32,
     work_began: Instant,
 }
 
 impl Throttle {
-    /// Each pause is `factor` times as long as the work before it. The first piece of work begins
-    /// now.
+    /// Each pause is `factor` times as long as the work before it. The first unit of work starts
+    /// immediately.
     pub fn new(factor: u32) -> Self {
         Self {
             factor,
@@ -30,14 +30,13 @@ impl Throttle {
         self.factor = factor;
     }
 
-    /// Ends a piece of work and pauses. The next one begins when this returns. Blocks.
+    /// Ends a unit of work and pauses. The next one starts when this returns. Blocks.
     pub fn pause(&mut self) {
         thread::sleep((self.work_began.elapsed() * self.factor).min(MAX_PAUSE));
         self.go_on();
     }
 
-    /// The next piece of work begins now. What came before was no work, such as waiting for a
-    /// client.
+    /// Starts the next unit of work, discarding idle time such as waiting for a client.
     pub fn go_on(&mut self) {
         self.work_began = Instant::now();
     }

@@ -1,11 +1,11 @@
-//! The types that openraft is built with here.
+//! The openraft type configuration.
 
 use std::fmt;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// An encoded proposal. Raft replicates the bytes and does not read them.
+/// An encoded proposal, opaque to Raft.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Payload(pub Bytes);
 
@@ -28,13 +28,13 @@ openraft::declare_raft_types!(
         R = (),
 );
 
-/// A node's number in its cluster.
+/// A node's id within its cluster.
 pub type NodeId = u64;
 
 pub type LogId = openraft::alias::LogIdOf<TypeConfig>;
 pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type Entry = openraft::alias::EntryOf<TypeConfig>;
-/// A term and the node that leads in it.
+/// A term and its leader.
 pub type LeaderId = openraft::alias::LeaderIdOf<TypeConfig>;
 pub type Membership = openraft::Membership<NodeId, openraft::impls::BasicNode>;
 pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;

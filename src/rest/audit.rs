@@ -13,7 +13,7 @@ use super::request::error::{ApiError, Result};
 use super::request::path::Query as Parameters;
 use super::request::{Answer, Call, listing};
 
-/// How many entries a client gets unless it asks for another number.
+/// The number of entries returned when the request has no limit.
 const DEFAULT_LIMIT: i32 = 100;
 
 /// `GET /logs/security`
@@ -38,7 +38,7 @@ pub async fn list(call: Call) -> Result<Answer> {
 
 /// `GET /hearth/v1/audit/verification`
 pub async fn verification(call: Call) -> Result<Answer> {
-    call.state().await?; // from then on, this node knows all entries
+    call.state().await?; // read barrier: this node has applied all entries
     let verified = call.service.verify_audit().await?;
     let checked = AuditVerification {
         intact: verified.is_ok(),
@@ -65,7 +65,7 @@ fn query(parameters: &Parameters, most: usize) -> Result<Query> {
     })
 }
 
-/// A parameter that is a whole number. An empty one counts as missing.
+/// Parses an integer parameter. An empty one counts as missing.
 fn number<T: FromStr>(parameters: &Parameters, name: &str, default: T) -> Result<T> {
     let text = parameters.get(name).unwrap_or_default();
     if text.is_empty() {

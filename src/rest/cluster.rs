@@ -1,5 +1,4 @@
-//! Hearth's own page about the cluster, for operators and their tools: `/hearth/v1/cluster`, in
-//! JSON.
+//! Cluster status and operations, in JSON: `/hearth/v1/cluster`.
 
 use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER;
@@ -66,7 +65,7 @@ async fn look(call: &Call) -> Overview {
         .await
 }
 
-/// The node that a parameter names.
+/// The node ID in a query parameter.
 fn named(call: &Call, parameter: &str) -> Result<Option<u64>> {
     let text = call.query.get(parameter);
     text.map(|text| number(call, text)).transpose()
@@ -74,7 +73,7 @@ fn named(call: &Call, parameter: &str) -> Result<Option<u64>> {
 
 fn number(call: &Call, text: &str) -> Result<u64> {
     text.parse()
-        .map_err(|_| ApiError::illegal("A node is named by its number", &call.path))
+        .map_err(|_| ApiError::illegal("A node ID must be a number", &call.path))
 }
 
 fn whole(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
@@ -125,7 +124,7 @@ fn health(verdict: &Verdict) -> ClusterHealth {
     }
 }
 
-/// The background tasks of all nodes that have answered.
+/// The background tasks of all nodes that responded.
 fn workers(overview: &Overview) -> Vec<Worker> {
     let workers = overview.members.iter().flat_map(|member| {
         let workers = member.report.iter().flat_map(|report| &report.workers);
@@ -147,7 +146,7 @@ fn worker(node: u64, status: &WorkerStatus) -> Worker {
     }
 }
 
-/// The format that follows, and what it waits for.
+/// The next format version, and the nodes that block it.
 fn next_format(upgrade: Upgrade) -> FormatUpgrade {
     let blockers = upgrade.waits_for.into_iter();
     FormatUpgrade {

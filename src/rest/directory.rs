@@ -1,4 +1,4 @@
-//! The company's directory, in JSON: `/hearth/v1/directory`.
+//! LDAP directory check and sync, in JSON: `/hearth/v1/directory`.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::keys::read;
 use super::request::error::Result;
 use super::request::{Answer, Call};
 
-/// How often a request says that it still gets on.
+/// How often a running sync extends the request's deadline.
 const GETS_ON: Duration = Duration::from_secs(5);
 
 /// `POST /hearth/v1/directory/check`

@@ -17,7 +17,7 @@ const CREATE: &str = "Could not create new group";
 const UPDATE: &str = "Could not update new group";
 const ADD: &str = "Could not add user to groups";
 const REMOVE: &str = "Could not remove user from groups";
-/// What is said about a group when nothing is known of it.
+/// The `resource` of an error when the group's name is unknown.
 const NAMELESS: &str = "groups";
 
 /// `GET /groups`
@@ -202,7 +202,7 @@ async fn leave(call: &Call, groups: Vec<String>) -> Result<Answer> {
     Ok(DONE)
 }
 
-/// 404 about a group.
+/// The 404 for an unknown group.
 pub(super) fn unknown_group(name: &str) -> ApiError {
     ApiError::not_found("GroupNotFoundException", "Could not find group", name)
 }
@@ -222,7 +222,7 @@ fn full(name: &str) -> ApiError {
     )
 }
 
-/// What is wrong with the description of a group.
+/// Maps validation errors of a group definition.
 fn shape(error: &ServiceError, message: &'static str, group: &str) -> Option<ApiError> {
     match error {
         ServiceError::Invalid(Invalid::GroupName) => Some(ApiError::illegal(message, NAMELESS)),
@@ -248,7 +248,7 @@ fn described(description: Option<String>, shared: Option<bool>) -> Description {
     }
 }
 
-/// A group with its people.
+/// A group with its members and administrators.
 pub(super) fn whole(name: &str, group: &Group) -> Entity {
     let people = |role| Some(group.with(role).map(ToString::to_string).collect());
     Entity {
@@ -258,7 +258,7 @@ pub(super) fn whole(name: &str, group: &Group) -> Entity {
     }
 }
 
-/// A group without its people, as lists show it.
+/// A group without its members, as listings show it.
 pub(super) fn summary(name: &str, group: &Group) -> Entity {
     Entity {
         name: Some(name.to_owned()),

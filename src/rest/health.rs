@@ -1,5 +1,5 @@
-//! Probes: 200 without a body, or 503 that names what failed. Open to everybody, also while the API
-//! is disabled.
+//! Liveness and readiness probes: 200 without a body, or 503 that names what failed. They need no
+//! authentication and work while the API is disabled.
 
 use actix_web::http::StatusCode;
 
@@ -62,9 +62,9 @@ pub async fn plugins(call: Call) -> Result<Answer> {
 
 /// `GET /system/readiness/connections`
 ///
-/// Both encryptions of every kind pass: the listeners for XMPP clients open before this one, and
-/// the others are not enabled. So `encrypted` (and `encypted`, as upstream's documentation has it)
-/// makes no difference.
+/// Every listener type passes, encrypted or not: the XMPP client listeners open before this one,
+/// and the others are not enabled. So `encrypted` (and `encypted`, as upstream's documentation
+/// spells it) makes no difference.
 pub async fn connections(call: Call) -> Result<Answer> {
     let kind = call.query.get("connectionType").unwrap_or_default();
     if !kind.is_empty()

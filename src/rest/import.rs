@@ -1,4 +1,4 @@
-//! What another server had, in lines of JSON: `/hearth/v1/import`.
+//! Imports another server's data as JSON lines: `/hearth/v1/import`.
 
 use actix_web::http::StatusCode;
 use data_encoding::HEXLOWER_PERMISSIVE;
@@ -8,7 +8,7 @@ use super::request::{Answer, Call};
 use crate::actions::import::Import;
 use crate::actions::import::line::Line;
 
-/// The most lines in one request.
+/// The maximum number of lines in one request.
 const LINES_MAX: usize = 10_000;
 
 /// `POST /hearth/v1/import`
@@ -26,12 +26,12 @@ fn import(call: &Call) -> Result<Import> {
     let text = |name| call.query.get(name).unwrap_or_default();
     let id = HEXLOWER_PERMISSIVE.decode(text("id").as_bytes()).ok();
     let id = id.and_then(|id| id.try_into().ok());
-    let id = id.ok_or_else(|| ApiError::illegal("id is a SHA-256 in hexadecimal", text("id")))?;
+    let id = id.ok_or_else(|| ApiError::illegal("id must be a SHA-256 hash in hexadecimal", text("id")))?;
     let before = match text("before") {
         "" => Some(0),
         number => number.parse().ok(),
     };
-    let before = before.ok_or_else(|| ApiError::illegal("before is a number", text("before")))?;
+    let before = before.ok_or_else(|| ApiError::illegal("before must be a number", text("before")))?;
     Ok(Import {
         id,
         replaces: call.query.flag("replace"),

@@ -60,9 +60,10 @@ pub async fn create(call: Call) -> Result<Answer> {
 pub async fn update(call: Call) -> Result<Answer> {
     let (body, name): (ApiKeyRequest, _) = (read(&call)?, call.param(0));
     if body.name.as_deref().is_some_and(|other| other != name) {
-        return Err(ApiError::illegal("A key keeps its name", name));
+        return Err(ApiError::illegal("An API key cannot be renamed", name));
     }
-    // Two administrators who change a key at once would give it rights that neither wanted.
+    // Concurrent updates by two administrators could leave the key with permissions that neither
+    // intended.
     if call.caller.condition.is_none() {
         let status = StatusCode::PRECONDITION_REQUIRED;
         let message = "Send If-Match with the ETag of the key";
@@ -92,7 +93,7 @@ pub async fn rotate(call: Call) -> Result<Answer> {
 }
 
 /// # Errors
-/// 400 if the body is not such JSON.
+/// 400 if the body is not valid JSON for `T`.
 pub fn read<T: DeserializeOwned>(call: &Call) -> Result<T> {
     let bad = |error: String| {
         let message = format!("Could not parse the request body: {error}");
@@ -124,7 +125,7 @@ fn entity(name: &str, key: &Key) -> ApiKey {
     }
 }
 
-/// The only answers that have the secret.
+/// The response of creation and rotation, the only ones that contain the secret.
 fn shown(name: &str, secret: &Secret) -> ApiKeySecret {
     ApiKeySecret {
         name: name.to_owned(),

@@ -1,4 +1,4 @@
-//! Messages: to everybody who is connected, and how many are unread.
+//! Broadcast messages, and the count of a user's unread messages.
 
 use super::entities::{Message, UnreadMessages};
 use super::request::error::{ApiError, Result, map};

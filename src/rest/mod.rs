@@ -1,8 +1,8 @@
-//! The REST API of Openfire, and what shares its port.
+//! The Openfire REST API, and the other endpoints on its port.
 //!
-//! [`routes`] lists every path on one page. [`server`] takes each request through the same checks
-//! in the same order and calls the handler of its route. A handler reads the body, calls an action,
-//! maps its errors, and answers. There is one file of handlers for each resource.
+//! [`routes`] lists every path. [`server`] runs each request through the same checks in the same
+//! order and calls the handler of its route. A handler reads the body, calls the service layer,
+//! maps its errors, and builds the response. Each resource has one file of handlers.
 
 pub mod bodies;
 pub mod entities;

@@ -1,4 +1,4 @@
-//! Who is in a chat room, and what was said there lately.
+//! The occupants and recent history of a chat room.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::request::error::Result;
 use super::request::{Answer, Call, listing};
 use super::rooms::room;
 
-/// The JID by which a room knows someone.
+/// The occupant JID: the room's address with the nickname as resource.
 fn inside(address: &Address, nick: &Resource) -> String {
     Jid::new(address.jid(), Some(nick.clone())).to_string()
 }
@@ -26,8 +26,8 @@ fn affiliation(occupant: &Occupant) -> Option<String> {
     )
 }
 
-/// Everybody inside, in the order of entering. Those whose node is gone leave the room in slices,
-/// but here they are missing at once.
+/// The occupants, in order of entry. Occupants whose node has failed are removed from the room in
+/// batches, but are omitted here immediately.
 fn present<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = &'s Arc<Occupant>> {
     let is_open = |one: &&Arc<Occupant>| {
         let session = state.sessions.get(&one.session);

@@ -1,5 +1,5 @@
-//! Users as Hearth's own API lists them: found by any part of their name, and with what Openfire's
-//! list does not tell.
+//! The user listing of Hearth's own API, with search by any part of a name and with fields that
+//! Openfire's listing lacks.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! The data of a person: handing it out, and erasing it.
+//! Export and erasure of a user's personal data (GDPR).
 
 use actix_web::http::StatusCode;
 

@@ -27,7 +27,7 @@ pub async fn get(call: Call) -> Result<Answer> {
     if !properties::exists(&state, key) {
         return Err(unknown(key));
     }
-    // COMPAT(openfire): the text as it was stored, also where another value counts.
+    // COMPAT(openfire): returns the stored text, even if a different value is in effect.
     let value = properties::shown_as_stored(&state, key, masks(&call));
     Ok(call.entity(&Property {
         key: Some(key.into()),
@@ -61,8 +61,9 @@ pub async fn create(call: Call) -> Result<Answer> {
 pub async fn update(call: Call) -> Result<Answer> {
     let key = call.param(0);
     let Property { key: named, value } = call.read()?.ok_or_else(|| mismatch(key))?;
-    // A missing property is reported before a wrong body. If the body is valid, the state looks for
-    // the property. So the refusal is stored under the request's key, and a retry gets it again.
+    // A missing property is reported before an invalid body. If the body is valid, the state
+    // machine checks for the property, so that the refusal is stored under the idempotency key and
+    // a retry gets it again.
     let absent = || ApiError {
         resource: named.as_deref().map(str::to_owned),
         ..ApiError::not_found(NOT_FOUND, "Could not find property for update", "")
@@ -139,7 +140,7 @@ fn mismatch(key: &str) -> ApiError {
     )
 }
 
-/// What is wrong with a key or a value.
+/// Maps validation errors of a key or a value.
 fn refused(error: &ServiceError, key: &str) -> Option<ApiError> {
     match error {
         ServiceError::Invalid(Invalid::Missing("Property key")) => {

@@ -1,4 +1,4 @@
-//! Publish-subscribe for administrators: what is published by accounts and at the service.
+//! Administration of PubSub and PEP nodes: `/hearth/v1/pubsub`.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ pub async fn remove_avatar(call: Call) -> Result<Answer> {
     Ok(DONE)
 }
 
-/// Whose nodes the path is about: those of the service or a room by its address, or of a user.
+/// The node owner in the path: the PubSub service or a room by its JID, or a user.
 fn host(call: &Call) -> Result<Host> {
     let (given, domain) = (call.param(0), call.service.domain());
     let jid = BareJid::parse(given).ok();
@@ -113,7 +113,7 @@ fn host(call: &Call) -> Result<Host> {
     }
 }
 
-/// The room at an address of a chat service.
+/// The room address for a JID at a chat service.
 fn room(state: &State, jid: &BareJid) -> Option<rooms::Address> {
     state.services.get(jid.domain())?;
     Some(rooms::Address {
@@ -126,7 +126,7 @@ fn address(call: &Call) -> Result<Address> {
     Ok(Address::new(host(call)?, call.param(1)))
 }
 
-/// The user whose nodes they are. The nodes do not name him.
+/// The owner of PEP nodes, who is not among their affiliations.
 fn account(call: &Call, host: &Host) -> Option<BareJid> {
     match host {
         Host::Service | Host::Room(_) => None,
@@ -147,7 +147,7 @@ fn no_item(call: &Call) -> ApiError {
 fn refused(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::PubSub(Fault::NoNode)) => Some(no_node(call)),
-        // A node that keeps no items has none.
+        // A non-persistent node has no items.
         ServiceError::Refused(Refusal::PubSub(Fault::NoItem | Fault::NotPersistent)) => {
             Some(no_item(call))
         }

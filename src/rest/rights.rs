@@ -1,4 +1,4 @@
-//! Administrators and assistants, in JSON: `/hearth/v1/rights`.
+//! Permissions of administrators and delegated administrators, in JSON: `/hearth/v1/rights`.
 
 use chrono::DateTime;
 use serde_json::Value;
@@ -66,10 +66,10 @@ fn refused(error: ServiceError, given: &str) -> ApiError {
     })
 }
 
-/// The rights that a body describes.
+/// Parses the permissions in a request body.
 ///
 /// # Errors
-/// 400 about `name`.
+/// 400, with `name` as the resource.
 pub fn parse(
     scopes: &[String],
     expires: &Value,
@@ -85,7 +85,7 @@ pub fn parse(
         Value::Null => None,
         other => {
             let read = other.as_str().and_then(date);
-            let message = "expires is a date, such as 2027-03-01T00:00:00Z, or null";
+            let message = "expires must be a date, such as 2027-03-01T00:00:00Z, or null";
             let read = read.ok_or_else(|| ApiError::illegal(message, name))?;
             Some(Timestamp(read.timestamp_millis()))
         }

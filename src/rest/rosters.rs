@@ -1,4 +1,4 @@
-//! Contact lists.
+//! Rosters (contact lists).
 
 use actix_web::http::StatusCode;
 
@@ -39,7 +39,7 @@ pub async fn create(call: Call) -> Result<Answer> {
         ServiceError::Invalid(
             Invalid::Jid(jid) | Invalid::TooLong { of: jid, .. } | Invalid::TooMany { of: jid, .. },
         ) => Some(ApiError::illegal(CREATE, jid)),
-        // COMPAT(openfire): these three do not say what they are about.
+        // COMPAT(openfire): these three errors have an empty resource.
         ServiceError::Invalid(Invalid::Subscription(_)) => Some(ApiError::illegal(CREATE, "")),
         ServiceError::Refused(Refusal::ContactExists(_)) => {
             Some(ApiError::conflict("UserAlreadyExistsException", CREATE, ""))
@@ -101,8 +101,7 @@ pub async fn delete(call: Call) -> Result<Answer> {
     Ok(DONE)
 }
 
-/// The contact that a path names. What is no JID is in nobody's list, but the user is looked for
-/// first.
+/// The contact in the path. An invalid JID is in no roster, but an unknown user is reported first.
 async fn contact(call: &Call, absent: impl FnOnce() -> ApiError) -> Result<BareJid> {
     if let Ok(jid) = BareJid::parse(call.param(1)) {
         return Ok(jid);

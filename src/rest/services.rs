@@ -8,7 +8,7 @@ use super::entities::{ChatService, ChatServices};
 use super::request::error::{ApiError, Result, map};
 use super::request::{Answer, CREATED, Call, listing};
 
-/// What is said about a service of which nothing was said.
+/// The description shown for a service that has none.
 const DESCRIPTION: &str = "Public Chatrooms";
 const CREATE: &str = "Could not create the chat service";
 

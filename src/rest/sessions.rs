@@ -81,8 +81,8 @@ fn entity(session: &Stored, here: Uuid) -> Session {
         presence,
         ..
     } = session;
-    // COMPAT(openfire): it looks up the name of every address. That can take seconds, so only
-    // loopback has one here.
+    // COMPAT(openfire): Openfire does a reverse DNS lookup for every address. That can take
+    // seconds, so only loopback gets a host name here.
     let name = address.map(|address| match address.is_loopback() {
         true => "localhost".to_owned(),
         false => address.to_string(),

@@ -1,4 +1,5 @@
-//! Groups as Hearth's own API has them: also with who sees them in contact lists, and under which name.
+//! Groups in Hearth's own API, which adds their roster sharing: who sees them, and under which
+//! name.
 
 use std::sync::Arc;
 
@@ -61,7 +62,7 @@ fn entity(name: &Arc<str>, group: &Group, plain: Entity) -> SharedGroup {
     }
 }
 
-/// What Openfire's API has of a group, and the rest.
+/// Splits a group into the fields of Openfire's API and its sharing settings.
 fn parts(group: SharedGroup) -> (Entity, Sharing) {
     let sharing = Sharing {
         display_name: group.display_name.map(Into::into),

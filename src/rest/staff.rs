@@ -1,4 +1,4 @@
-//! A list of people in CSV: `POST /hearth/v1/users`.
+//! CSV user import: `POST /hearth/v1/users`.
 
 use actix_web::http::StatusCode;
 
@@ -24,10 +24,10 @@ pub async fn take(call: Call) -> Result<Answer> {
     ))
 }
 
-/// The list in the body.
+/// Parses the CSV file in the body.
 ///
 /// # Errors
-/// 400 if it is none.
+/// 400 if it is not a valid user list.
 pub fn read(call: &Call) -> Result<Staff> {
     let encoding = call.query.get("encoding").filter(|label| !label.is_empty());
     let known = |label: &str| {
@@ -40,19 +40,19 @@ pub fn read(call: &Call) -> Result<Staff> {
     })
 }
 
-/// What becomes of others.
+/// What to do with existing users who are not in the file.
 ///
 /// # Errors
-/// 400 if that is not clear.
+/// 400 if a query parameter is invalid.
 pub fn rules(query: &Query) -> Result<Rules> {
     let absent = match query.get("absent") {
         None | Some("stay") => Absent::Stay,
         Some("lock") => Absent::Lock,
         Some("delete") => Absent::Delete,
-        Some(other) => return Err(ApiError::illegal("absent is stay, lock or delete", other)),
+        Some(other) => return Err(ApiError::illegal("absent must be stay, lock or delete", other)),
     };
     let number = |text: &str| {
-        let bad = |_| ApiError::illegal("most is a number", text);
+        let bad = |_| ApiError::illegal("most must be a number", text);
         text.parse().map_err(bad)
     };
     let most = query.get("most").map(number).transpose()?;

@@ -28,7 +28,7 @@ pub fn local(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Local
     name.cloned().ok_or_else(|| absent(call.param(0)))
 }
 
-/// 404 about a user.
+/// The 404 for an unknown user.
 pub fn unknown(given: &str) -> ApiError {
     ApiError::not_found(NOT_FOUND, GET, given)
 }
@@ -51,8 +51,8 @@ pub async fn list(call: Call) -> Result<Answer> {
     ))
 }
 
-/// Brings about as many accounts into the processor's cache as a piece of the list has. Their texts lie
-/// all over the memory. This short loop waits for many at once, and the writer would wait for each.
+/// Prefetches about one chunk of accounts into the CPU cache. Their strings are scattered in
+/// memory: this tight loop overlaps the cache misses, whereas the serializer would stall on each.
 fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
     const PIECE: usize = 256;
     let touch = |text: &str| black_box(text.bytes().next());
@@ -70,7 +70,7 @@ fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
     }
 }
 
-/// Which users the query asks for.
+/// The filter that the query describes.
 fn wanted(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
     let search = call.query.get("search").unwrap_or_default().to_lowercase();
     let (by_property, has_property) = (call.query.get("propertyKey").is_some(), has_property(call));
@@ -80,7 +80,7 @@ fn wanted(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
     }
 }
 
-/// Which users have the property that the query names, if it names one.
+/// A filter for the property in the query. Without one, it matches all users.
 pub fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
     let text = |name| call.query.get(name).map(str::to_owned);
     let (key, value) = (text("propertyKey"), text("propertyValue"));
@@ -127,7 +127,7 @@ pub async fn update(call: Call) -> Result<Answer> {
     let user = body.single();
     let user = user.ok_or_else(|| ApiError::illegal(UPDATE, call.param(0)))?;
     let mut account = account(user);
-    // COMPAT(openfire): properties that are not named are gone.
+    // COMPAT(openfire): properties that the body omits are removed.
     account.properties.get_or_insert_default();
     match &account.username {
         Some(new) if !is_path_user(&call, new) => rename(&call, account).await,
@@ -184,12 +184,12 @@ pub async fn delete(call: Call) -> Result<Answer> {
     Ok(DONE)
 }
 
-/// The answer when the user that the path names does not exist.
+/// Maps a missing user to the 404 for the user in the path.
 pub fn not_found(error: &ServiceError, given: &str) -> Option<ApiError> {
     matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown(given))
 }
 
-/// The answers of `POST /users`.
+/// Maps the errors of `POST /users`.
 fn creation(error: &ServiceError) -> Option<ApiError> {
     match error {
         ServiceError::Refused(Refusal::UserExists(given))
@@ -241,7 +241,7 @@ fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
     }
 }
 
-/// The free pairs of a user.
+/// A user's custom properties.
 pub fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
     let property = |(key, value): &'a (String, String)| Property {
         key: Some(key.into()),

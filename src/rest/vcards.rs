@@ -9,7 +9,7 @@ use super::users::{not_found, unknown};
 use crate::base::jid::Localpart;
 use crate::base::userref::PathUser;
 
-/// There is no vCard, which is no error.
+/// The response for a user without a vCard, which is not an error.
 const NONE: Answer = Answer::Empty(StatusCode::NO_CONTENT);
 
 /// `GET /users/{username}/vcard`
@@ -52,7 +52,7 @@ pub async fn delete(call: Call) -> Result<Answer> {
     Ok(DONE)
 }
 
-/// Whose vCard it is. An illegal name is nobody's.
+/// The user in the path. `None` if the name is invalid.
 fn owner(call: &Call) -> Result<Option<Localpart>> {
     match &call.user {
         PathUser::Local(name) => Ok(Some(name.clone())),

@@ -15,9 +15,9 @@ use crate::base::jid::{BareJid, Domain, Resource};
 /// How many users and groups can have an affiliation with one room.
 pub const AFFILIATES_MAX: usize = 20_000;
 
-/// What somebody is to a room, whether inside or not.
+/// A long-lived relationship to a room, independent of being an occupant.
 ///
-/// If a user has one and a group of the user another, the first in this order counts.
+/// If a user and one of their groups have different affiliations, the first in this order applies.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
@@ -44,12 +44,12 @@ impl Affiliation {
     }
 }
 
-/// Who has an affiliation.
+/// The holder of an affiliation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Affiliate {
     /// A user or service.
     User(BareJid),
-    /// Everybody in this group.
+    /// All members of this group.
     Group(String),
 }
 
@@ -76,7 +76,7 @@ struct Granted {
 #[derive(Clone, Debug, Default)]
 pub struct Affiliations {
     granted: OrdMap<Affiliate, Granted>,
-    /// For whom nicknames are reserved. Derived.
+    /// The holder of each reserved nickname. Derived from `granted`.
     nicks: OrdMap<Resource, BareJid>,
     owners: usize,
     next: u64,
@@ -126,7 +126,7 @@ impl Affiliations {
         own.into_iter().chain(theirs).min()
     }
 
-    /// Everybody with this affiliation.
+    /// The users and groups with this affiliation.
     pub fn list(&self, affiliation: Affiliation) -> Vec<&Affiliate> {
         let all = self.in_order().into_iter();
         all.filter(|(_, has)| *has == affiliation)
@@ -138,7 +138,7 @@ impl Affiliations {
         self.granted.keys()
     }
 
-    /// Everybody with their affiliation.
+    /// All affiliates with their affiliations, in the order of granting.
     pub fn in_order(&self) -> Vec<(&Affiliate, Affiliation)> {
         let mut all: Vec<_> = self.granted.iter().collect();
         all.sort_unstable_by_key(|(_, granted)| granted.number);
@@ -161,7 +161,7 @@ impl Affiliations {
         granted.nick.as_ref()
     }
 
-    /// For whom a nickname is reserved.
+    /// The user for whom a nickname is reserved.
     pub fn holder(&self, nick: &str) -> Option<&BareJid> {
         self.nicks.get(nick)
     }
@@ -171,7 +171,7 @@ impl Affiliations {
         self.nicks.iter()
     }
 
-    /// Reserves a nickname that nobody has for a user with an affiliation, instead of the old one.
+    /// Reserves a free nickname for an affiliated user, replacing any previous one.
     pub fn reserve(&mut self, user: &BareJid, nick: Option<Resource>) {
         let Some(granted) = self.granted.get_mut(&Affiliate::User(user.clone())) else {
             return;
@@ -184,8 +184,8 @@ impl Affiliations {
         }
     }
 
-    /// Grants an affiliation instead of the old one. The answer is whether anything changed. Only a
-    /// ban takes the reserved nickname away.
+    /// Grants an affiliation, replacing the old one, and returns whether anything changed. Only a
+    /// ban removes the reserved nickname.
     pub fn grant(&mut self, affiliate: Affiliate, affiliation: Affiliation) -> bool {
         if self.of(&affiliate) == Some(affiliation) {
             return false;
@@ -219,8 +219,8 @@ impl Affiliations {
         Some(old.affiliation)
     }
 
-    /// Renames a user or group, which keeps its place. If the new name has an affiliation too, the
-    /// first in order stays.
+    /// Renames a user or group, keeping its position. If the new name already has an affiliation,
+    /// the one with higher precedence stays.
     pub fn rename(&mut self, from: &Affiliate, to: Affiliate) {
         let Some(mut granted) = self.granted.get(from).cloned() else {
             return;
@@ -360,7 +360,7 @@ mod tests {
         let nick = Resource::parse("Annie").unwrap();
         let mut all = Affiliations::default();
         all.reserve(&jid(&ann), Some(nick.clone()));
-        assert_eq!(all.holder("Annie"), None, "a stranger has none");
+        assert_eq!(all.holder("Annie"), None, "an unaffiliated user has none");
         all.grant(ann.clone(), Affiliation::Member);
         all.reserve(&jid(&ann), Some(nick.clone()));
         all.grant(ann.clone(), Affiliation::Admin);

@@ -1,10 +1,10 @@
 //! The audit log: who changed what, from where, and through which node.
 //!
-//! The entries are in a ledger on disk. Each has a hash over the one before it, and the state keeps
-//! the newest hash. So nodes with equal checksums have equal logs, and a changed entry is noticed.
+//! The entries are in a table on disk. They form a hash chain, and the state keeps the newest hash,
+//! so nodes with equal checksums have equal logs and tampering is detected.
 //!
-//! The oldest entries can expire. Then the state keeps the hash of the last one that went, from which
-//! the others follow.
+//! The oldest entries can expire. The state then keeps the hash of the last expired entry as the
+//! anchor of the chain.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -14,7 +14,7 @@ use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Recor
 use crate::base::clock::Timestamp;
 use crate::base::formats::{self, OLDEST, Since};
 
-/// The longest summary, in characters. A longer one is cut and ends in `...`.
+/// The longest summary, in characters. A longer one is truncated and ends in `...`.
 pub const SUMMARY_MAX: usize = 250;
 
 /// An entry as a node proposes it. It is written if the command is executed.
@@ -22,14 +22,14 @@ pub const SUMMARY_MAX: usize = 250;
 pub struct NewEntry {
     /// An administrator's name, or `REST API` for the shared secret.
     pub username: String,
-    /// Host name of the node that was asked.
+    /// Host name of the node that received the request.
     pub node: String,
-    /// In Openfire's words.
+    /// Uses Openfire's wording.
     pub summary: String,
     /// It may have several lines.
     pub details: Option<String>,
-    /// What was changed, from what to what, a line each. Only the state knows it. The API does not
-    /// show it.
+    /// The old and new values, one change per line. Filled in by the state machine; the API does
+    /// not show it.
     pub changes: Option<String>,
 }
 
@@ -55,10 +55,10 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Reads an entry of the ledger.
+    /// Decodes an entry of the audit table.
     ///
     /// # Errors
-    /// The bytes are damaged.
+    /// The bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         encoding::decode(bytes)
     }
@@ -69,7 +69,7 @@ impl Entry {
     }
 }
 
-/// The hash covers the bytes that format 1 has for an entry, whatever format the entry is stored in.
+/// The hash covers the entry's encoding in format 1, whatever format it is stored in.
 fn hash(previous: &[u8; 32], id: u64, at: Timestamp, text: &NewEntry) -> [u8; 32] {
     let mut hash = Sha256::new();
     hash.update(previous);
@@ -81,25 +81,26 @@ fn hash(previous: &[u8; 32], id: u64, at: Timestamp, text: &NewEntry) -> [u8; 32
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Changes nothing, so that the audit entry of the proposal is written alone: a login failed.
+    /// Changes nothing, so that only the proposal's audit entry is written, as for a failed login.
     Note,
-    /// Forgets all entries up to this one. The newest entry always stays.
+    /// Expires all entries up to this one. The newest entry always stays.
     #[serde(serialize_with = "Since::<2>::variant")]
     Expire(Link),
-    /// An import begins. Its audit entry, and that of its end, stand for all that is between them.
+    /// Starts an import. Its audit entry and that of `EndImport` stand in for all changes between
+    /// them.
     #[serde(serialize_with = "Since::<2>::variant")]
     BeginImport(ImportId),
     #[serde(serialize_with = "Since::<2>::variant")]
     EndImport(ImportId),
 }
 
-/// Names what another server had: a digest of it.
+/// Identifies an import by a digest of the source server's data.
 pub type ImportId = [u8; 32];
 
-/// How many imports can be under way. Beyond that, the oldest has to begin again.
+/// How many imports can be in progress. Beyond that, the oldest has to start again.
 const IMPORTS_MAX: usize = 8;
 
-/// An entry that another one follows.
+/// A link in the hash chain: an entry's number and hash.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Link {
     /// Its number; 0 before the first entry.
@@ -107,7 +108,7 @@ pub struct Link {
     pub hash: [u8; 32],
 }
 
-/// The two ends of the log.
+/// The state of the audit log: the two ends of the hash chain.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Audit {
     last: u64,
@@ -136,7 +137,7 @@ impl Audit {
         self.expired.id + 1
     }
 
-    /// The entry that the oldest one follows.
+    /// The anchor of the chain: the last expired entry.
     pub fn expired(&self) -> Link {
         self.expired
     }
@@ -256,7 +257,7 @@ mod tests {
             world.state.ledger_keys(Ledger::Audit)
         };
         assert_eq!(expire(9, 4), 5..10);
-        assert_eq!(expire(9, 3), 5..10, "a late repetition");
+        assert_eq!(expire(9, 3), 5..10, "a late duplicate");
         assert_eq!(expire(9, 9), 5..10);
         assert_eq!(expire(9, 8), 9..10);
         assert_eq!(

@@ -1,8 +1,8 @@
-//! What the caller of a command is allowed to do. The log decides it, so nobody uses rights that
-//! were taken away before.
+//! Authorisation of commands. It is checked when the log entry is applied, so a caller cannot use
+//! permissions that an earlier entry revoked.
 //!
-//! Routes and pages check scopes, too, to answer sooner. This also closes the ways around them: who
-//! can change accounts could give himself that of an administrator.
+//! Routes and pages also check scopes, to fail early. This check additionally prevents privilege
+//! escalation: a caller who can change accounts could otherwise take over an administrator's.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,8 +14,8 @@ use crate::base::formats::{self, Since};
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::base::scopes::{Area, Scope};
 
-/// Properties that decide who can call the API, or that protect passwords. Those below them do so,
-/// too.
+/// Properties that control API access or protect passwords, including all keys below them. Only
+/// administrators may change them.
 const GUARDED: [&str; 5] = [
     properties::ADMINS,
     "adminConsole",
@@ -24,11 +24,12 @@ const GUARDED: [&str; 5] = [
     "sasl.scram-sha-1.server-secret",
 ];
 
-/// The same from format 2 on. Whoever names the directory gets everybody's password.
+/// Also guarded from format 2 on. A caller who can set the LDAP server can capture everyone's
+/// password.
 const GUARDED_LATER: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
 
-/// The same from format 3 on: authentication, self-registration, audit log retention, and the lists
-/// that grant administrative rights in a service.
+/// Also guarded from format 3 on: authentication, self-registration, audit log retention, and the
+/// lists that grant administrative permissions in a service.
 const GUARDED_SINCE_3: [&str; 7] = [
     "sasl",
     "user.credentials",
@@ -42,20 +43,20 @@ const GUARDED_SINCE_3: [&str; 7] = [
 /// On whose behalf a command is proposed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Authority {
-    /// An administrator, a user for himself, or the server.
+    /// An administrator, a user acting on their own account, or the server.
     #[default]
     Full,
-    /// The API key of this name.
+    /// The API key with this name.
     Key(String),
-    /// Somebody who wants an account.
+    /// An unauthenticated client that registers an account.
     Stranger,
-    /// The assistant of this name.
+    /// The delegated administrator with this name.
     #[serde(serialize_with = "Since::<2>::variant")]
     Assistant(Localpart),
 }
 
 impl Authority {
-    /// What must be known to decide.
+    /// The lookups that [`Self::check`] needs.
     pub fn questions(&self, command: &Command, domain: &Domain) -> Vec<Question> {
         if *self == Self::Full {
             return Vec::new();
@@ -79,7 +80,7 @@ impl Authority {
         questions
     }
 
-    /// Why the command is refused to this caller.
+    /// Checks that this caller may execute the command.
     ///
     /// # Errors
     /// See [`Refusal`].
@@ -89,7 +90,7 @@ impl Authority {
         }
         let accounts = accounts(command);
         let is_admins = |name| facts.is(&is_admin(name, &cx.domain));
-        // Who joins the group of administrators is one.
+        // Joining the administrators' group makes a user an administrator.
         let makes_admins = |name: &String| facts.is(&Question::IsAdminGroup(name.clone()));
         if groups(command).any(makes_admins) {
             return Err(Refusal::AdministratorsOnly);
@@ -105,7 +106,8 @@ impl Authority {
         if let Some(first) = needed.first().filter(|_| cx.format >= 2 && !has_one) {
             return Err(Refusal::LacksScope(*first));
         }
-        // Who sets the password of an assistant can log in as him, without the rate of a key.
+        // A caller who sets a delegated administrator's password can log in as them, bypassing an
+        // API key's rate limit.
         let rights = |name| facts.user(name)?.rights.as_deref();
         let mut theirs = accounts.iter().filter_map(rights);
         let is_below = theirs.any(|theirs| own.rate.is_some() || !own.cover(theirs));
@@ -115,7 +117,8 @@ impl Authority {
         Ok(())
     }
 
-    /// What the caller can do now. There is nothing for a stranger, who only wants an account.
+    /// The caller's current permissions. `None` if scopes do not apply: for full authority and for
+    /// self-registration.
     fn rights<'f>(&self, facts: &'f Facts, cx: &Context) -> Result<Option<&'f Rights>, Refusal> {
         let (rights, gone) = match self {
             Self::Full | Self::Stranger => return Ok(None),
@@ -140,12 +143,12 @@ fn is_admin(name: &Localpart, domain: &Domain) -> Question {
     Question::IsAdmin(BareJid::new(Some(name), domain))
 }
 
-/// The scopes of which a command needs one. Without any it is for everybody.
+/// The scopes that allow a command; any one of them is enough. Empty if it needs none.
 fn scopes(command: &Command) -> Vec<Scope> {
     use sessions::Command::{Announce, Broadcast};
     let write = |area| Scope { area, writes: true };
     let area = match command {
-        // Who erases a person locks the account first.
+        // Erasing a user's data starts by locking the account.
         Command::Users(users::Command::Delete(_)) | Command::Lockouts(_) => {
             return [Area::Users, Area::Privacy].map(write).into();
         }
@@ -163,8 +166,8 @@ fn scopes(command: &Command) -> Vec<Scope> {
         Command::Properties(_) => Area::Properties,
         Command::Nodes(_) | Command::Changes(_) => Area::Cluster,
         Command::PubSub(_) => Area::PubSub,
-        // A note tells what was done without the log. A login or a webhook is that of the caller
-        // himself. The lines of a job are checked one by one.
+        // An audit note records something done outside the Raft log. A login or a webhook belongs
+        // to the caller. The lines of a job are checked one by one.
         Command::Audit(_) | Command::Logins(_) | Command::Webhooks(_) | Command::Jobs(_) => {
             return Vec::new();
         }
@@ -172,7 +175,7 @@ fn scopes(command: &Command) -> Vec<Scope> {
     vec![write(area)]
 }
 
-/// The accounts whose password, name, lock or rights the command changes.
+/// The accounts whose password, name, lockout or permissions the command changes.
 fn accounts(command: &Command) -> Vec<Localpart> {
     match command {
         Command::Users(users::Command::Create(new)) => {
@@ -213,7 +216,7 @@ fn is_guarded(command: &Command, format: u8) -> bool {
     use properties::Command::{Appoint, Delete, Seed, Set, Update};
     let command = match command {
         Command::Properties(command) => command,
-        // It may bring anybody's password.
+        // `Put` can set any account's password.
         command => return matches!(command, Command::Users(users::Command::Put(_))),
     };
     match command {
@@ -221,7 +224,7 @@ fn is_guarded(command: &Command, format: u8) -> bool {
             let key = properties::canonical_key(key);
             guarded(format).any(|guarded| is_below(key, guarded))
         }
-        // Everything below it goes, too.
+        // Deleting a property also deletes everything below it.
         Delete { key, .. } => {
             guarded(format).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
         }
@@ -240,20 +243,20 @@ pub fn is_guarded_property(key: &str) -> bool {
     guarded(formats::NEWEST).any(|guarded| is_below(key, guarded))
 }
 
-/// Whether a key is the other one, or below it.
+/// Whether `key` equals `other` or is below it.
 fn is_below(key: &str, other: &str) -> bool {
     let rest = key.strip_prefix(other);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// The rights that somebody has after the command.
+/// The permissions that the command grants or gives access to.
 fn given<'c>(command: &'c Command, facts: &'c Facts) -> Option<&'c Rights> {
     match command {
         Command::Users(users::Command::Entrust(trust)) => trust.rights.as_ref(),
         Command::Keys(
             keys::Command::Create { rights, .. } | keys::Command::Update { rights, .. },
         ) => Some(rights),
-        // Who rotates a key learns its secret.
+        // The caller who rotates a key learns its secret.
         Command::Keys(keys::Command::Rotate { name, .. }) => facts.key(name).map(|key| &key.rights),
         _ => None,
     }

@@ -1,4 +1,4 @@
-//! Finds entries of a map by the beginning of their names, page by page.
+//! Paginated prefix scans over ordered maps.
 
 use std::borrow::Borrow;
 use std::ops::Bound;

@@ -36,7 +36,7 @@ impl Cleanups {
     }
 }
 
-/// What is left of the slice of one collection.
+/// The remaining budget of one collection's slice.
 #[derive(Debug)]
 pub(super) struct Slice {
     left: usize,
@@ -82,7 +82,7 @@ impl Slice {
         taken
     }
 
-    /// Asks for another entry if something was left out.
+    /// Requests another entry if items remain.
     pub(super) fn finish(self, account: &Localpart, mut output: Output) -> Output {
         if self.is_cut_short {
             output.effects.push(Effect::CleanupPending(account.clone()));

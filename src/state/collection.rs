@@ -1,7 +1,7 @@
 //! The interface of a collection, which is one part of the replicated state.
 //!
-//! Collections do not call each other. Before a command they get answers to their questions, and
-//! after it they follow the effects of others.
+//! Collections do not call each other. A command declares lookups, which run before it, and
+//! afterwards other collections react to its effects.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,8 +22,8 @@ pub struct Context {
     pub at: Timestamp,
     /// The XMPP domain of the server.
     pub domain: Domain,
-    /// The format of the entry. A rule that changes is a new rule from a format on: releases that
-    /// know only the old one must come to the same result from the same entry.
+    /// The format of the entry. A behaviour change must be tied to a new format, because releases
+    /// that know only the old behaviour must get the same result from the same entry.
     pub format: u8,
 }
 
@@ -35,26 +35,26 @@ pub type Records<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
 pub trait Collection: Clone + Default + Send + Sync + 'static {
     type Command: Send + 'static;
 
-    /// The questions to other collections that `command` depends on.
+    /// The lookups in other collections that `command` depends on.
     fn questions(command: &Self::Command) -> Vec<Question> {
         let _ = command;
         Vec::new()
     }
 
-    /// Answers a question of another collection.
+    /// Resolves a lookup for another collection.
     fn answer(&self, question: &Question) -> Answer {
         let _ = question;
         Answer::Unknown
     }
 
-    /// What entity tags are made of: all that a client can read or change of an item. `None` if
-    /// there is no such item.
+    /// The input for an item's entity tag: everything about it that a client can read or change.
+    /// `None` if there is no such item.
     fn content(&self, item: &Item) -> Option<Vec<u8>> {
         let _ = item;
         None
     }
 
-    /// Executes a command. `facts` has the answers to its questions.
+    /// Executes a command, given the results of its lookups.
     ///
     /// # Errors
     /// A [`Refusal`]; then nothing has changed.
@@ -65,13 +65,14 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         facts: &Facts,
     ) -> Result<Output, Refusal>;
 
-    /// Follows the change of another collection. See [`Effect`] for who follows which.
+    /// Reacts to a change in another collection. See [`Effect`] for which collections follow which
+    /// effects.
     fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
         let _ = (cx, effect);
         Output::default()
     }
 
-    /// Remembers what changes from now on, if the feed tells of this collection.
+    /// Starts tracking changes, if this collection appears in the change feed.
     fn track(&mut self) {}
 
     /// The items that have changed since [`Collection::track`].
@@ -87,7 +88,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Does something to the collection, and notes what that has touched.
+    /// Runs `change` and adds the items that it touched to the output.
     fn noting(
         &mut self,
         cx: &Context,
@@ -109,7 +110,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
         Ok(output)
     }
 
-    /// The whole contents, in an order that depends on nothing else.
+    /// All records, in a deterministic order.
     fn records(&self) -> Records<'_>;
 
     /// Adds one record of [`Collection::records`].
@@ -118,7 +119,7 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     /// The bytes are not such a record.
     fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError>;
 
-    /// Executes a task of a transaction. What it writes to a ledger is in the format of the entry.
+    /// Executes a task of a transaction. Table writes use the format of the entry.
     fn perform(&mut self, cx: &Context, task: Task<Self::Command>) -> Report {
         formats::within(cx.format, || match task {
             Task::Answer(questions) => {
@@ -148,12 +149,12 @@ pub trait Collection: Clone + Default + Send + Sync + 'static {
     }
 }
 
-/// What a transaction asks of one collection.
+/// The work that a transaction assigns to one collection.
 #[derive(Debug)]
 pub enum Task<C> {
     Answer(Vec<Question>),
     Execute(C, Facts),
-    /// Refuses a command. Reasons of the collection go first (RFC 9110 §13.2.1).
+    /// Refuses a command. The collection's own refusal takes precedence (RFC 9110 §13.2.1).
     Refuse(C, Facts, Refusal),
     Follow(Effect),
 }
@@ -174,21 +175,21 @@ pub enum Report {
 /// The result of a change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Output {
-    /// The answer to the proposer, if it is more than "done".
+    /// The reply to the proposer, if it is more than "done".
     pub reply: Option<Reply>,
     /// Changes that other collections must follow.
     pub effects: Vec<Effect>,
-    /// Changes that clients may have to be told.
+    /// Changes that clients may need to be notified of.
     pub events: Vec<Event>,
     pub ledger: Vec<LedgerPut>,
     /// Adds to the audit entry what only the state knows, such as the old value.
     pub note: Option<String>,
-    /// What the command has changed, from what to what. The audit log keeps it apart from the
-    /// details.
+    /// The old and new values of what the command changed. The audit log stores them separately
+    /// from the details.
     pub changes: Option<String>,
     /// [`Collection::perform`] adds the stored items that have changed.
     pub touched: Vec<Touch>,
-    /// Other commands that are carried out in the same entry.
+    /// Further commands that are executed in the same entry.
     pub batch: Option<Box<Batch>>,
 }
 
@@ -215,31 +216,31 @@ impl Output {
     }
 }
 
-/// A store on disk for data that is too large for memory. It grows at its end: the state counts the
-/// keys from 1, and says which ones are gone. Only a retracted message is ever overwritten.
+/// An append-only table on disk, for data that is too large for memory. The state assigns keys from
+/// 1 and records which ones have expired. Only a retracted message is ever overwritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Ledger {
     /// Entries of the audit log, by their number.
     Audit,
     /// Messages, by their number.
     Archive,
-    /// Payloads of PubSub, by their number. Those that no item has any more may be gone.
+    /// PubSub payloads, by their number. Those that no item references any more may be deleted.
     Payloads,
     /// What each log entry has touched, by number.
     Changes,
 }
 
-/// A new entry of a ledger. The write can be repeated.
+/// A new entry of a table. The write is idempotent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LedgerPut {
     pub ledger: Ledger,
     pub key: u64,
     pub value: Vec<u8>,
-    /// Under which marks the entry is found, at most five. Only [`Ledger::Archive`] has them.
+    /// The entry's secondary index keys, at most five. Only [`Ledger::Archive`] has them.
     pub marks: Vec<Mark>,
 }
 
-/// A hash that many entries of the archive share, such as all those of one user. Who reads the
-/// archive computes it again.
+/// A secondary index key: a hash shared by many archive entries, such as all those of one user.
+/// Readers recompute it to query the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Mark(pub [u8; 16]);

@@ -1,7 +1,7 @@
-//! What can be done to the state: one kind of command for each collection.
+//! The top-level command type, with one variant for each collection.
 //!
-//! All of it comes from the table of collections, so that a new collection is known everywhere at
-//! once.
+//! Everything here is generated from the list of collections, so a new collection is known
+//! everywhere at once.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use super::{Collection, Effect, Facts, Question, Refusal, Task};
 
 macro_rules! commands {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
-        /// Names a collection.
+        /// Identifies a collection.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum CollectionId {
             $($Collection = $number,)*
@@ -29,7 +29,7 @@ macro_rules! commands {
         }
 
         impl Command {
-            /// What must be known of other collections before the command can be executed.
+            /// The lookups in other collections that must run before the command is executed.
             pub fn questions(&self) -> Vec<Question> {
                 match self {
                     $(Self::$Collection(command) => crate::state::$module::$Collection::questions(command),)*

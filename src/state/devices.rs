@@ -1,8 +1,8 @@
-//! Devices of people: clients that have logged in with an id of their own (XEP-0388), and the tokens
-//! by which they come back without a password (XEP-0484).
+//! Users' devices: clients that logged in with a user agent id (SASL2, XEP-0388), and the FAST
+//! tokens with which they reconnect without a password (XEP-0484).
 //!
-//! A token is made from the key of the cluster and its number, which is here. So every node can
-//! check it, and nothing here is a secret.
+//! A token is derived from the cluster key and the token's number, which is stored here. So every
+//! node can verify it, and nothing here is secret.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -26,18 +26,17 @@ use crate::base::jid::Localpart;
 
 pub use login::{DeviceLogin, Shown};
 
-/// How many devices an account has. A new one then takes the place of the one that was away for
-/// longest.
+/// The maximum number of devices per account. A new one then evicts the least recently used.
 pub const DEVICES_MAX: usize = if cfg!(test) { 3 } else { 50 };
 
-/// What a client signs with a token.
+/// The channel binding of a token's mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Signed {
-    /// A secret of its TLS connection (RFC 9266).
+    /// `tls-exporter` (RFC 9266).
     Exporter,
-    /// The certificate of the server (RFC 5929 §4).
+    /// `tls-server-end-point` (RFC 5929 §4).
     ServerEndPoint,
-    /// Nothing but the token.
+    /// No channel binding.
     Nothing,
 }
 
@@ -45,7 +44,7 @@ pub enum Signed {
 pub struct Token {
     /// Random, so no two tokens are the same.
     pub number: u64,
-    /// It counts in no other mechanism.
+    /// The token is valid only with this mechanism.
     pub signed: Signed,
     pub ends: Timestamp,
     /// The highest count that the client has sent with it. Only releases up to format 2 record one.
@@ -54,11 +53,11 @@ pub struct Token {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Device {
-    /// The client has chosen it. No other user may learn it.
+    /// Chosen by the client. It must not be revealed to other users.
     pub id: Uuid,
-    /// What the client calls itself,
+    /// The client software's name.
     pub software: Option<Arc<str>>,
-    /// and the machine that it runs on.
+    /// The name of the machine that it runs on.
     pub name: Option<Arc<str>>,
     pub first_login: Timestamp,
     pub last_login: Timestamp,
@@ -66,17 +65,18 @@ pub struct Device {
     pub session: u64,
     /// The token that the client uses.
     current: Option<Token>,
-    /// The one that it was given since. It may not have arrived, so both count until it is used.
+    /// A newer token that was issued since. The client may not have received it, so both are valid
+    /// until this one is used.
     new: Option<Token>,
 }
 
 impl Device {
-    /// The tokens that count, the newest first. Some may have ended.
+    /// The device's tokens, newest first. Some may have expired.
     pub fn tokens(&self) -> impl Iterator<Item = &Token> {
         self.new.iter().chain(&self.current)
     }
 
-    /// Until when the client can come back without a password.
+    /// Until when the client can log in without a password.
     pub fn token_ends(&self) -> Option<Timestamp> {
         self.tokens().map(|token| token.ends).max()
     }
@@ -88,11 +88,11 @@ impl Device {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// A device has logged in without a new session. [`super::sessions::NewSession`] tells of all
-    /// others.
+    /// A device logged in without creating a session. All other logins are recorded through
+    /// [`super::sessions::NewSession`].
     #[serde(serialize_with = "Since::<2>::variant")]
     LogIn(Visit),
-    /// Ends devices, with their tokens and sessions. The answer is how many.
+    /// Revokes devices, with their tokens and sessions. Replies with their number.
     #[serde(serialize_with = "Since::<2>::variant")]
     End(Ending),
 }
@@ -101,7 +101,7 @@ pub enum Command {
 pub struct Visit {
     pub user: Localpart,
     pub login: DeviceLogin,
-    /// The serial of the session that it goes on with.
+    /// The serial of the session that it resumes.
     pub session: Option<u64>,
 }
 

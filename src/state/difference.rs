@@ -1,4 +1,4 @@
-//! Says what a change has changed, for the audit log.
+//! Formats old and new values for the audit log.
 
 use std::fmt::Write;
 
@@ -11,7 +11,8 @@ const VALUE_MAX: usize = 200;
 pub type Values = Vec<(&'static str, String)>;
 
 /// A line for each value that differs: `mail: 'a@b' → 'c@d'`. Both versions have the same names in
-/// the same order. From format 2 on, nothing that somebody has typed begins a line.
+/// the same order. From format 2 on, line breaks in values are escaped, so user input cannot start
+/// a line.
 pub fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
     let shown = |text| match format {
         1 => cut(text).to_owned(),
@@ -20,7 +21,7 @@ pub fn difference(format: u8, old: &Values, new: &Values) -> Option<String> {
     let mut lines = String::new();
     for ((name, old), (_, new)) in old.iter().zip(new).filter(|(old, new)| old != new) {
         let line = if lines.is_empty() { "" } else { "\n" };
-        let _ = write!(lines, "{line}{name}: '{}' → '{}'", shown(old), shown(new)); // a text takes everything
+        let _ = write!(lines, "{line}{name}: '{}' → '{}'", shown(old), shown(new)); // writing to a String cannot fail
     }
     (!lines.is_empty()).then_some(lines)
 }
@@ -47,7 +48,7 @@ mod tests {
         let version = |name: &str| vec![("name", name.to_owned())];
         let changed = |format| difference(format, &version("A\n"), &version("B"));
         assert_eq!(changed(2).as_deref(), Some("name: 'A\\n' → 'B'"));
-        // Old entries keep the rule that they were written by.
+        // Entries in an old format keep that format's behaviour.
         assert_eq!(changed(1).as_deref(), Some("name: 'A\n' → 'B'"));
     }
 }

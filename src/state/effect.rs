@@ -1,7 +1,7 @@
-//! What a change of one collection means for others.
+//! Effects: how a change in one collection propagates to others.
 //!
-//! Collections do not call each other. They say what happened, and the transaction tells all that
-//! must follow.
+//! Collections do not call each other. They report what happened, and the transaction delivers it
+//! to every collection that must react.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ use super::sessions::{Departure, EndReason, Session};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 
-/// Something that happened to one collection. Others follow within the same log entry, and cannot
+/// Something that happened in one collection. Others react within the same log entry, and cannot
 /// refuse.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -41,14 +41,14 @@ pub enum Effect {
     UserLocked(Localpart),
     UserUnlocked(Localpart),
     PasswordChanged(Localpart),
-    /// The administrators were others before.
+    /// The list of administrators has changed.
     AdminsChanged {
         before: Vec<BareJid>,
         after: Vec<BareJid>,
     },
-    /// Somebody is no assistant any more.
+    /// A user is no longer a delegated administrator.
     Dismissed(Localpart),
-    /// An assistant has these rights from now on.
+    /// A delegated administrator has these permissions from now on.
     Entrusted {
         user: Localpart,
         rights: Arc<Rights>,
@@ -58,11 +58,11 @@ pub enum Effect {
         reason: EndReason,
         departures: Vec<Departure>,
     },
-    /// A session has gone to this node.
+    /// A session has moved to another node.
     SessionMoved(Arc<Session>),
-    /// A client gets messages to its user's bare JID from now on.
+    /// A client has become available, so it receives messages to its user's bare JID.
     SessionAvailable(Arc<Session>),
-    /// This incarnation of a node is over. It is repeated while sessions are left.
+    /// This incarnation of a node has ended. Repeated while it still has sessions.
     NodeGone {
         node: Uuid,
         incarnation: u64,
@@ -81,7 +81,7 @@ pub enum Effect {
         joined: Vec<BareJid>,
         left: Vec<BareJid>,
     },
-    /// These are the serials of their sessions.
+    /// Users have joined or left a group. These are the serials of their sessions.
     SessionsRegrouped {
         group: Arc<str>,
         joined: Vec<u64>,
@@ -99,16 +99,16 @@ pub enum Effect {
         service: Domain,
         name: String,
     },
-    /// A room or the server has a message for a name of this server. Who blocks the sender does not get
-    /// it.
+    /// A room or the server has a message for a local name. A recipient who blocks the sender does
+    /// not get it.
     MessageOffered(Arc<Message>),
-    /// The recipient of an offered message has privacy lists that depend on the roster,
+    /// The recipient of an offered message has privacy lists that depend on the roster.
     FilterNeedsContact(Box<Filtering>),
-    /// and on shared groups.
+    /// The recipient of an offered message has privacy lists that depend on shared groups.
     FilterNeedsGroups(Box<Filtering>),
     /// An offered message goes to the sessions whose privacy lists allow it.
     FilterReady(Box<Filtering>),
-    /// A session has another active privacy list, or none.
+    /// A session's active privacy list has been changed or cleared.
     PrivacyListActivated {
         jid: Jid,
         name: Option<Arc<str>>,
@@ -117,25 +117,27 @@ pub enum Effect {
         owner: Localpart,
         name: Arc<str>,
     },
-    /// A message is for a name of this server, which may have an account.
+    /// A message is addressed to a local name, which may or may not have an account.
     MessageSent(Arc<Message>),
     /// A message is for an account, which may be online.
     MessageArrived(Arc<Message>),
-    /// A message goes to these sessions of a user. Without any, it waits.
+    /// A message goes to these sessions of a user. If there are none, it is stored offline.
     MessageRouted {
         user: Localpart,
         message: Arc<Message>,
         recipients: Vec<Arc<Session>>,
-        /// Those that get a copy.
+        /// The sessions that get a carbon copy.
         copied: Vec<Arc<Session>>,
         /// See [`Effect::PrivateMessageSent`].
         author: Option<Mark>,
     },
-    /// An occupant has sent a message to another one, who is in the room with these clients.
+    /// An occupant has sent a private message to another occupant, who is in the room with these
+    /// clients.
     PrivateMessageSent {
         message: Arc<Message>,
         clients: Vec<Jid>,
-        /// By which its author finds what others have got, who may not know the real JID.
+        /// The index key under which the author finds the recipients' copies, which may lack the
+        /// author's real JID.
         author: Option<Mark>,
     },
     /// An occupant has sent a message to a room. It is in the archive.
@@ -146,12 +148,12 @@ pub enum Effect {
         stanza: Arc<str>,
         /// Whether the text is a new subject.
         is_subject: bool,
-        /// Whether the sender wants it to be forgotten.
+        /// Whether the sender asked for it not to be stored.
         is_transient: bool,
         /// How many messages the history keeps.
         keep: u32,
     },
-    /// A message is gone that a room still has.
+    /// A message that a room's history still holds has been erased.
     RoomMessageErased {
         message: u64,
         place: Place,
@@ -174,7 +176,7 @@ pub enum Effect {
         /// How many messages the history keeps.
         keep: u32,
     },
-    /// A message that was said to a room on another server belongs to its history.
+    /// A room message migrated from another server is added to the room's history.
     RoomMessageRestored {
         address: Address,
         message: Arc<GroupchatMessage>,
@@ -196,30 +198,31 @@ pub enum Effect {
         to: Vec<Jid>,
         messages: Vec<u64>,
     },
-    /// A user has these messages, so they do not wait for him.
+    /// A user has received these messages, so they are no longer kept as offline messages.
     MessagesReceived {
         user: Localpart,
         messages: Vec<u64>,
     },
-    /// The cluster writes this format from now on. What an older one kept elsewhere moves to its new
-    /// place.
+    /// The cluster writes this format from now on. Data that older formats stored elsewhere is
+    /// migrated.
     FormatRaised(u8),
-    /// Items of an account or a room have changed by an older protocol.
+    /// PubSub items of an account or a room were changed through a legacy protocol.
     ItemsRevised {
         host: Host,
         revision: Arc<Revision>,
-        /// Whether nothing that the account has published or set stands against it.
+        /// Whether the change takes precedence over anything the account has published or
+        /// configured.
         overrules: bool,
     },
-    /// A user has another picture, or none any more. This is its SHA-1.
+    /// A user's avatar has been changed or removed. `avatar` is its SHA-1.
     AvatarChanged {
         user: Localpart,
         avatar: Option<Arc<str>>,
     },
-    /// A room has another picture, or none any more.
+    /// A room's avatar has been changed or removed.
     RoomPictureChanged(Address),
     RoomEnded(Address),
-    /// A client has a new session, and has named its device.
+    /// A client has a new session and has identified its device.
     DeviceLoggedIn {
         user: Localpart,
         login: Box<DeviceLogin>,
@@ -234,14 +237,14 @@ pub enum Effect {
     },
     /// The command was executed, and the audit log gets its entry.
     Audited(Box<NewEntry>),
-    /// Somebody has to log in again.
+    /// A user's sessions and console logins end, forcing a new login.
     Expelled(Localpart),
-    /// The company's directory locks an account, or no longer does so.
+    /// The LDAP directory has locked or unlocked an account.
     ClosedByDirectory {
         user: Localpart,
         is_closed: bool,
     },
-    /// The company's directory has another vCard of a user.
+    /// A directory sync has changed a user's vCard.
     VcardRenewed {
         user: Localpart,
         vcard: Arc<Split>,
@@ -257,13 +260,13 @@ pub enum Effect {
     RostersAffected(AffectedRosters),
     /// Items have changed, and the feed gets its entry.
     Touched(Box<Touched>),
-    /// Lines of a job were carried out in this entry.
+    /// Lines of a job were executed in this entry.
     JobWentOn(Box<Progress>),
     KeyDeleted(String),
 }
 
 impl Effect {
-    /// The collections that follow, in order. No other one may react.
+    /// The collections that react to this effect, in order. No other one may.
     pub fn followers(&self) -> &'static [CollectionId] {
         match self {
             Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
@@ -322,8 +325,8 @@ impl Effect {
         }
     }
 
-    /// Whether it is about a message alone. There are too many to look for what each has touched, and
-    /// none touches an item of the feed.
+    /// Whether this is pure message traffic. Such effects are too frequent to track changes for,
+    /// and none touches an item of the change feed.
     pub fn is_traffic(&self) -> bool {
         match self {
             Self::RoomMessageSent { is_subject, .. } => !is_subject,

@@ -1,12 +1,12 @@
-//! How log entries, snapshot records and ledger entries are written: a format number, then
-//! postcard. See [`formats`] for what a format is.
+//! The encoding of log entries, snapshot records and table entries: a format number, then postcard.
+//! See [`formats`] for what a format is.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::base::formats::{self, NEWEST, OLDEST};
 
-/// Most entries and records are no longer than this.
+/// The initial buffer size. Most entries and records fit.
 const USUAL_BYTES: usize = 256;
 
 /// Bytes that cannot be read, or a value that cannot be written.
@@ -30,7 +30,7 @@ pub enum DecodeError {
 /// Encodes `value` in this format.
 ///
 /// # Errors
-/// The format is not known, or has no place for the value.
+/// The format is unknown, or cannot represent the value.
 pub fn encode<T: Serialize>(format: u8, value: &T) -> Result<Vec<u8>, DecodeError> {
     check(format)?;
     let mut bytes = Vec::with_capacity(USUAL_BYTES);
@@ -46,22 +46,23 @@ pub fn encode<T: Serialize>(format: u8, value: &T) -> Result<Vec<u8>, DecodeErro
 /// Encodes a record, in the format of the log entry that is being applied or of the snapshot that
 /// is being written.
 pub fn record<T: Serialize>(value: &T) -> Vec<u8> {
-    // Postcard fails for types of unknown length only, and there are none. What a format has no
-    // place for cannot come from its log entries. `decode` would refuse the empty record.
+    // Postcard fails only for types of unknown length, and there are none. A value that the format
+    // cannot represent cannot result from log entries in that format. `decode` would reject the
+    // empty record.
     encode(formats::current(), value).unwrap_or_default()
 }
 
 /// Decodes what [`encode`] wrote.
 ///
 /// # Errors
-/// The format is not known, or the bytes are damaged or too many.
+/// The format is unknown, or the bytes are corrupt or have trailing data.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     let damaged = |why: String| DecodeError::Damaged(why);
     let (format, value) = bytes.split_first().ok_or_else(|| damaged("empty".into()))?;
     check(*format)?;
     match formats::within(*format, || postcard::take_from_bytes(value)) {
         Ok((value, [])) => Ok(value),
-        Ok((_, rest)) => Err(damaged(format!("{} bytes too many", rest.len()))),
+        Ok((_, rest)) => Err(damaged(format!("{} trailing bytes", rest.len()))),
         Err(error) => Err(damaged(error.to_string())),
     }
 }

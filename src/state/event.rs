@@ -1,7 +1,7 @@
-//! What happened, as far as clients may have to know.
+//! Events: state changes that clients may need to be notified of.
 //!
-//! Events are never stored. Each node gets them in log order and tells the clients that are
-//! connected there.
+//! Events are never stored. Each node receives them in log order and notifies the clients that are
+//! connected to it.
 
 use std::sync::Arc;
 
@@ -18,29 +18,29 @@ use crate::base::jid::{BareJid, Jid, Localpart};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// Keep the state of this index, so that it can be compared with that of other nodes.
+    /// Pin the state at this index, so that it can be compared with that of other nodes.
     Marked,
     UserCreated(Localpart),
     UserDeleted(Localpart),
     PropertyChanged(String),
-    /// A group has changed, and with it who sees whom in contact lists.
+    /// A group has changed, and with it the rosters that it is shared with.
     Regrouped(Arc<Regrouping>),
     /// A contact was added, changed or removed.
     RosterChanged {
         owner: Localpart,
         contact: BareJid,
-        /// The subscription before that.
+        /// The subscription before the change.
         had: Subscription,
     },
-    /// A stanza about a subscription is for a user.
+    /// A presence subscription stanza is addressed to a user.
     Subscription {
         from: BareJid,
         to: Localpart,
         stanza: SubscriptionStanza,
-        /// What is in it, as canonical XML.
+        /// Its child elements, as canonical XML.
         children: Option<Arc<str>>,
     },
-    /// Entries of a block list have come or gone.
+    /// Entries were added to or removed from a block list.
     BlocksChanged {
         owner: Localpart,
         blocked: Vec<Jid>,
@@ -53,28 +53,30 @@ pub enum Event {
         edited: Vec<Arc<str>>,
     },
     VcardChanged(Localpart),
-    /// A user has another picture, or none any more.
+    /// A user's avatar has been changed or removed.
     AvatarChanged(Localpart),
     SessionOpened(Arc<Session>),
-    /// Also when it becomes unavailable.
+    /// A session's presence has changed, including to unavailable.
     PresenceChanged {
         before: Arc<Session>,
         session: Arc<Session>,
     },
-    /// The node of a session has to end it, for its client begins anew.
+    /// The session's node must close it, because its client has started a new one.
     SessionReplaced(Arc<Session>),
     SessionEnded {
         session: Arc<Session>,
         reason: EndReason,
     },
-    /// From now on another node writes to the client.
+    /// The session has moved to another node.
     SessionMoved {
         before: Arc<Session>,
         session: Arc<Session>,
     },
-    /// A message between users. Every node gets it, for copies may go to other clients of the two.
+    /// A message between users. Every node gets it, because carbon copies may go to other clients
+    /// of either user.
     Message(Arc<Sent>),
-    /// Messages have waited until this client is available, or another one has left them behind.
+    /// Offline messages for a client that has become available, or messages that another session
+    /// left undelivered.
     MessagesWaited {
         session: Arc<Session>,
         /// Their numbers in the archive.
@@ -86,7 +88,7 @@ pub enum Event {
         message: Arc<Message>,
         refusal: Refusal,
     },
-    /// Something has happened to a node of PubSub.
+    /// Something has happened to a PubSub node.
     PubSub(Arc<Notice>),
     /// A text for every session, available or not.
     Broadcast {

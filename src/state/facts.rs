@@ -1,8 +1,8 @@
-//! What a command must know of other collections.
+//! Lookups: how a command reads other collections.
 //!
-//! A collection sees no other one. So each command first names its [`Question`]s, and is executed
-//! with the answers as [`Facts`]. They are looked up by what was asked, so an answer cannot be
-//! taken for another.
+//! A collection cannot see any other. So each command first declares its [`Question`]s, and is
+//! executed with their results as a [`Facts`]. Results are keyed by their lookup, so one cannot be
+//! mistaken for another.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use super::users::User;
 use super::{CollectionId, Item};
 use crate::base::jid::{BareJid, Domain, Jid, Localpart};
 
-/// A question to another collection.
+/// A read from another collection.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Question {
     /// The account of this name.
@@ -31,15 +31,15 @@ pub enum Question {
     Group(String),
     /// All groups in which this JID is.
     GroupsOf(BareJid),
-    /// How shared groups connect a user of this server with somebody.
+    /// How shared groups connect a local user with another JID.
     Shared { user: BareJid, other: BareJid },
-    /// Whether contact lists have a shared group of this name.
+    /// Whether a shared group appears in rosters under this display name.
     HasTitle(String),
     /// The room at this address.
     Room(Address),
     /// Whether there is a chat service on this domain.
     HasService(Domain),
-    /// Whether there can be no more chat services.
+    /// Whether the limit on chat services has been reached.
     ServicesFull,
     /// The session of this full JID.
     Session(Jid),
@@ -55,15 +55,15 @@ pub enum Question {
     IsAdmin(BareJid),
     /// The API key of this name.
     Key(String),
-    /// Whether this token of a user's device still counts.
+    /// Whether this token of a user's device is still valid.
     TokenCounts(Localpart, Uuid, Shown),
-    /// What the entity tag of an item is made of.
+    /// The input for an item's entity tag.
     Content(Item),
-    /// Whether people come from a directory of the company.
+    /// Whether users come from an LDAP directory.
     HasDirectory,
-    /// Whether the people of this group are administrators.
+    /// Whether the members of this group are administrators.
     IsAdminGroup(String),
-    /// What new accounts are told.
+    /// The welcome message for new accounts.
     Welcome,
     /// The message bytes that this user has sent.
     DailyUsage(Localpart),
@@ -77,8 +77,8 @@ impl Question {
         Self::Privacy { owner, peer }
     }
 
-    /// The questions that an answer raises. Few accounts have privacy lists, so messages to the others
-    /// do not pay for what those need.
+    /// Further lookups that depend on this one's result. Few accounts have privacy lists, so
+    /// messages to the others do not pay for the data that those need.
     pub(super) fn follow_up(&self, answer: &Answer) -> Vec<Self> {
         match (self, answer) {
             (Self::Privacy { owner, peer }, Answer::PrivacyLists(Some(lists))) => {
@@ -88,7 +88,7 @@ impl Question {
         }
     }
 
-    /// The collection that answers.
+    /// The collection that resolves this lookup.
     pub fn collection(&self) -> CollectionId {
         match self {
             Self::User(_) => CollectionId::Users,
@@ -134,11 +134,11 @@ pub enum Answer {
     Text(Option<String>),
     DailyUsage(DailyUsage),
     Names(imbl::OrdSet<Localpart>),
-    /// The question was for another collection.
+    /// The lookup was meant for another collection.
     Unknown,
 }
 
-/// The answers to the questions of one command.
+/// The lookup results of one command.
 #[derive(Debug, Default)]
 pub struct Facts {
     answers: Vec<(Question, Answer)>,
@@ -166,7 +166,7 @@ impl Facts {
         let found = self
             .answers
             .binary_search_by(|(asked, _)| asked.cmp(question));
-        debug_assert!(found.is_ok(), "{question:?} is used but was not asked");
+        debug_assert!(found.is_ok(), "{question:?} is used but was not declared");
         found.map_or(&Answer::Unknown, |at| &self.answers[at].1)
     }
 

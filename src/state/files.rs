@@ -1,7 +1,7 @@
-//! Files that people have uploaded (XEP-0363): what each is, and whose.
+//! Metadata and ownership of uploaded files (XEP-0363).
 //!
-//! The bytes are on the disks of the nodes, under their hash. So the log and the memory have little of
-//! a file.
+//! The contents are stored on the nodes' disks under their hash, so the Raft log and memory hold
+//! only metadata.
 
 #[cfg(test)]
 mod tests;
@@ -25,7 +25,7 @@ use crate::base::jid::Localpart;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// The random part of a file's address. Whoever knows it can read the file, so no log has it.
+/// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileId(pub [u8; 16]);
 
@@ -39,7 +39,7 @@ impl fmt::Debug for FileId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileHash(pub [u8; 32]);
 
-/// Both are written in hexadecimal digits.
+/// Implements `Display` and `FromStr` in hexadecimal.
 macro_rules! hexadecimal {
     ($($Type:ident),*) => {$(
         impl fmt::Display for $Type {
@@ -74,34 +74,34 @@ pub struct File {
     pub uploaded: Timestamp,
 }
 
-/// How many bytes there can be. It comes from system properties, so all nodes of the cluster must get
-/// it from here.
+/// Upload quotas in bytes. They come from system properties and travel in the command, so that all
+/// nodes apply the same values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Of all files together.
+    /// For all files together.
     pub total: u64,
-    /// Of the files that one person uploads in a day.
+    /// For the files that one user uploads within a day.
     pub day: u64,
 }
 
-/// Why a file is not taken.
+/// Why an upload is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Fault {
     #[error("another file has this address")]
     Taken,
     #[error("there is no room for more files")]
     Full,
-    /// There is room again at this time.
-    #[error("this is more than one person may upload in a day")]
+    /// The daily quota has room again at this time.
+    #[error("the daily upload quota is exceeded")]
     DayFull(Timestamp),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// A file is on the disks of a majority.
+    /// Registers a file that is stored on a quorum of nodes.
     #[serde(serialize_with = "Since::<2>::variant")]
     Add(Upload),
-    /// Removes files by their numbers. The answer is how many there were.
+    /// Removes files by their numbers. Replies with how many existed.
     #[serde(serialize_with = "Since::<2>::variant")]
     Remove(Vec<u64>),
 }
@@ -112,7 +112,7 @@ pub struct Upload {
     pub limits: Limits,
 }
 
-/// See the module. The number of a file is the log index of its entry, so newer ones have greater
+/// All uploaded files. A file's number is the log index of its entry, so newer files have greater
 /// numbers.
 #[derive(Clone, Debug, Default)]
 pub struct Files {
@@ -136,7 +136,7 @@ impl Files {
         self.by_number.iter().map(|(number, file)| (*number, file))
     }
 
-    /// The same of one person.
+    /// One user's files with their numbers.
     pub fn of<'s>(&'s self, owner: &'s Localpart) -> impl Iterator<Item = (u64, &'s Arc<File>)> {
         let numbers = self.by_owner.get(owner);
         numbers.filter_map(|number| Some((*number, self.get(*number)?)))
@@ -150,7 +150,7 @@ impl Files {
         self.by_number.is_empty()
     }
 
-    /// Which bytes there are, each once.
+    /// The distinct content hashes.
     pub fn hashes(&self) -> BTreeSet<FileHash> {
         self.by_number.values().map(|file| file.hash).collect()
     }
@@ -160,12 +160,12 @@ impl Files {
         self.bytes
     }
 
-    /// Whether these are the same files as before. It may say no although they are.
+    /// A cheap check that nothing has changed. It may return false for equal sets.
     pub fn is_same(&self, other: &Self) -> bool {
         self.by_number.ptr_eq(&other.by_number)
     }
 
-    /// Whether there is room for a file of this size.
+    /// Checks that a file of this size fits the quotas.
     ///
     /// # Errors
     /// See [`Fault`].
@@ -197,7 +197,7 @@ impl Files {
 
     fn add(&mut self, cx: &Context, Upload { file, limits }: Upload) -> Result<(), Refusal> {
         if let Some(known) = self.with_id(&file.id) {
-            // A client that has not got its answer sends the file again.
+            // A client that did not receive the response retries the upload.
             let is_same = (&known.owner, &known.hash) == (&file.owner, &file.hash);
             return if is_same {
                 Ok(())
@@ -225,7 +225,7 @@ impl Files {
         Some(file)
     }
 
-    /// Takes all files of a person away.
+    /// Removes and returns all files of a user.
     fn take(&mut self, owner: &Localpart) -> Vec<(u64, Arc<File>)> {
         let numbers: Vec<u64> = self.by_owner.get(owner).copied().collect();
         let taken = numbers.into_iter();

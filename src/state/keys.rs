@@ -1,6 +1,6 @@
-//! API keys: secrets that can do a part of what administrators can do, for a while.
+//! API keys: expiring secrets with a subset of an administrator's permissions.
 //!
-//! Of a secret only the digest is kept. It is random, so a fast hash is enough.
+//! Only the digest of a secret is stored. Secrets are random, so a fast hash is enough.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::jid::Localpart;
 
-/// How many keys there can be.
+/// The maximum number of API keys.
 pub const KEYS_MAX: usize = 1000;
 
 /// SHA-256 of a secret.
@@ -40,33 +40,34 @@ pub struct Key {
     pub rights: Rights,
     pub created: Timestamp,
     secret: Digest,
-    /// The secret before the last rotation, and until when it counts.
+    /// The secret before the last rotation, and until when it stays valid.
     former: Option<(Digest, Timestamp)>,
-    /// When it was last used. Nodes tell this from time to time.
+    /// When it was last used. Nodes report this periodically.
     #[serde(with = "Since::<2>")]
     pub used: Option<Timestamp>,
-    /// The assistant who has its secret. The key loses what he loses.
+    /// The delegated administrator who holds its secret. The key loses any permission that they
+    /// lose.
     #[serde(with = "Since::<2>")]
     pub by: Option<Localpart>,
-    /// Whether that account is locked. Meanwhile the key cannot be used.
+    /// Whether that account is locked, in which case the key cannot be used.
     #[serde(with = "Since::<2>")]
     pub is_paused: bool,
 }
 
 impl Key {
-    /// Whether this is a secret of the key.
+    /// Whether this is a valid secret of the key at this time.
     pub fn has(&self, secret: &Digest, at: Timestamp) -> bool {
         let is = |own: &Digest| bool::from(own.0.ct_eq(&secret.0));
         let former = self.former.as_ref().filter(|(_, end)| at < *end);
         is(&self.secret) || former.is_some_and(|(former, _)| is(former))
     }
 
-    /// Somebody answers for the key from now on: this assistant, or administrators.
+    /// Transfers the key to this delegated administrator, or with `None` to the administrators.
     fn pass_to(&mut self, by: Option<Localpart>) {
         (self.by, self.is_paused) = (by, false);
     }
 
-    /// Without its last use, which is no change of it.
+    /// A copy without the time of last use, which does not count as a change.
     pub fn unused(&self) -> Self {
         Self {
             used: None,
@@ -74,7 +75,7 @@ impl Key {
         }
     }
 
-    /// Until when the secret before the last rotation counts.
+    /// The end of the rotation overlap, if the previous secret is still valid.
     pub fn overlap(&self, at: Timestamp) -> Option<Timestamp> {
         let (_, end) = self.former.as_ref()?;
         (at < *end).then_some(*end)
@@ -97,7 +98,7 @@ pub enum Command {
         #[serde(with = "Since::<2>")]
         by: Option<Localpart>,
     },
-    /// Gives a key another secret. The old one counts until this time.
+    /// Replaces a key's secret. The old one stays valid until `until`.
     Rotate {
         name: String,
         secret: Digest,
@@ -106,7 +107,7 @@ pub enum Command {
         by: Option<Localpart>,
     },
     Delete(String),
-    /// The key is in use. Nothing happens if there is none.
+    /// Records a use of the key. Does nothing if it does not exist.
     #[serde(serialize_with = "Since::<2>::variant")]
     Touch(String),
 }
@@ -134,7 +135,7 @@ impl Keys {
         Ok(())
     }
 
-    /// Changes the keys for which an assistant answers.
+    /// Changes the keys that a delegated administrator holds.
     fn change_those_of(&mut self, by: &Localpart, change: impl Fn(&mut Key)) {
         let of_him = self.iter().filter(|(_, key)| key.by.as_ref() == Some(by));
         let names: Vec<String> = of_him.map(|(name, _)| name.clone()).collect();
@@ -145,7 +146,8 @@ impl Keys {
         }
     }
 
-    /// Somebody can do nothing more, and whoever has his name one day is somebody else.
+    /// Expires a user's keys and detaches them, so that a later account with the same name does not
+    /// inherit them.
     fn end_those_of(&mut self, by: &Localpart, at: Timestamp) {
         self.change_those_of(by, |key| {
             key.rights.end(at);
@@ -197,7 +199,7 @@ impl Collection for Keys {
                 self.by_name.insert(name, Arc::new(key));
             }
             Command::Update { name, rights, by } => self.change(name, |key| {
-                // An assistant answers for what he brings back.
+                // A delegated administrator who reactivates an expired key becomes its holder.
                 if by.is_none() || key.rights.are_over(cx.at) {
                     key.pass_to(by);
                 }
@@ -240,7 +242,7 @@ impl Collection for Keys {
                 self.change_those_of(&from, |key| key.by = Some(to.clone()));
             }
             Effect::UserDeleted(user) | Effect::Dismissed(user) => self.end_those_of(&user, cx.at),
-            // Whoever was an assistant before has lost that role, too.
+            // An administrator who was a delegated administrator before has lost that role too.
             Effect::AdminsChanged { before, after } => {
                 let gone = before.iter().filter(|jid| !after.contains(jid));
                 let gone = gone.filter_map(|jid| jid.local_user(&cx.domain));

@@ -1,4 +1,4 @@
-//! Locked accounts. Their users cannot log in until somebody unlocks them.
+//! Account lockouts. A locked user cannot log in until the account is unlocked.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,12 +16,12 @@ pub enum Command {
     Unlock(Localpart),
 }
 
-/// Who wants an account to be locked.
+/// Who holds the lock on an account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 enum Holder {
     #[default]
     Administrator,
-    /// The company's directory.
+    /// The LDAP directory.
     Directory,
     Both,
 }
@@ -55,7 +55,7 @@ impl Lockouts {
         lock.is_some_and(|lock| lock.holder != Holder::Directory)
     }
 
-    /// Adds one who wants the account to be locked.
+    /// Locks the account, or adds a holder to an existing lock.
     fn lock(&mut self, cx: &Context, name: Localpart, by: Holder) -> Output {
         let old = self.locks.get(&name);
         let holder = match old {
@@ -74,7 +74,7 @@ impl Lockouts {
         }
     }
 
-    /// The directory has nothing against the account any more. An administrator may have.
+    /// Releases the directory's lock. An administrator's lock stays.
     fn open(&mut self, name: Localpart) -> Output {
         let holder = self.locks.get(&name).map(|lock| lock.holder);
         match (holder, self.locks.get_mut(&name)) {
@@ -138,7 +138,7 @@ impl Collection for Lockouts {
         Output::default()
     }
 
-    /// Whether an account is locked belongs to the account.
+    /// In the change feed, a lockout counts as a change of the account.
     fn track(&mut self) {
         self.locks.track();
     }

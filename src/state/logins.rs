@@ -1,6 +1,6 @@
-//! Logins of administrators to the console.
+//! Admin console logins.
 //!
-//! They are replicated, so a login counts at every node, and its end too. Only the hash of its
+//! They are replicated, so a login and a logout take effect on every node. Only the hash of the
 //! token is stored.
 
 use std::net::IpAddr;
@@ -13,11 +13,11 @@ use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refus
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Localpart};
 
-/// How long a login lasts without use, in milliseconds.
+/// The idle timeout of a login, in milliseconds.
 pub const IDLE_MAX: i64 = 30 * 60 * 1000;
-/// How long a login lasts at most, in milliseconds.
+/// The maximum lifetime of a login, in milliseconds.
 pub const AGE_MAX: i64 = 12 * 60 * 60 * 1000;
-/// How many logins there can be. A new one then ends the one that was unused for longest.
+/// The maximum number of logins. A new one then evicts the least recently used.
 pub const LOGINS_MAX: usize = if cfg!(test) { 3 } else { 1000 };
 
 /// SHA-256 of a random token.
@@ -28,12 +28,12 @@ pub struct Login {
     pub username: Localpart,
     pub address: IpAddr,
     pub since: Timestamp,
-    /// When it was last used. Nodes tell this from time to time.
+    /// When it was last used. Nodes report this periodically.
     pub used: Timestamp,
 }
 
 impl Login {
-    /// When it ends, unless it is used until then.
+    /// When it expires, unless it is used before then.
     pub fn ends(&self) -> Timestamp {
         let idle = self.used.0.saturating_add(IDLE_MAX);
         Timestamp(idle.min(self.since.0.saturating_add(AGE_MAX)))
@@ -42,13 +42,13 @@ impl Login {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// The password was right, and the account is that of an administrator or an assistant.
+    /// The password was correct, and the account is an administrator or a delegated administrator.
     Begin {
         token: TokenHash,
         username: Localpart,
         address: IpAddr,
     },
-    /// The login is in use. Nothing happens if it has ended.
+    /// Records a use of the login. Does nothing if it has ended.
     Touch(TokenHash),
     End(TokenHash),
 }
@@ -59,12 +59,12 @@ pub struct Logins {
 }
 
 impl Logins {
-    /// The login with this token, if it has not ended at `at`.
+    /// The login with this token, if it has not expired at `at`.
     pub fn get(&self, token: &TokenHash, at: Timestamp) -> Option<&Login> {
         self.by_token.get(token).filter(|login| at < login.ends())
     }
 
-    /// The logins of a user. Some may have ended.
+    /// The logins of a user. Some may have expired.
     pub fn of<'a>(&'a self, username: &'a str) -> impl Iterator<Item = &'a Login> {
         let all = self.by_token.values();
         all.filter(move |login| login.username == *username)
@@ -151,7 +151,7 @@ impl Collection for Logins {
                     let mut users = admins.iter().map(|jid| jid.local_user(&cx.domain));
                     users.any(|user| user.as_ref() == Some(name))
                 };
-                // Assistants stay. Format 1 has none.
+                // Delegated administrators stay logged in. Format 1 has none.
                 let was_admin = |name: &Localpart| cx.format < 2 || is_in(&before, name);
                 self.keep(|login| is_in(&after, &login.username) || !was_admin(&login.username));
             }

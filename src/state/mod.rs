@@ -1,18 +1,20 @@
-//! The replicated state: all facts that the cluster agrees on, and the rules by which they change.
+//! The replicated state machine: everything that the cluster agrees on, and the rules for changing
+//! it.
 //!
-//! Every node applies the same log entries in the same order, so all of them must come to the same
-//! bytes. Therefore nothing here knows clocks, randomness, disks, sockets or other threads: what is
-//! uncertain is decided before it enters the log.
+//! Every node applies the same log entries in the same order and must arrive at the same bytes. So
+//! this code is deterministic: it uses no clocks, randomness, disks, sockets or other threads.
+//! Anything non-deterministic is decided before it enters the log.
 //!
-//! - A [`Collection`] is one part of the state, such as users or rooms, in a file of its own.
-//! - A [`Transaction`] applies one log entry: it says which collection does what, and in which order.
-//! - [`State`] holds all collections. Snapshots and checksums are made of its records.
+//! - A [`Collection`] is one part of the state, such as users or rooms, in its own module.
+//! - A [`Transaction`] applies one log entry: it decides which collection does what, and in which
+//!   order.
+//! - [`State`] holds all collections. Snapshots and checksums are built from its records.
 
-/// The table of all collections. It gives `$then!` one line for each: field and module, type, and
-/// number.
+/// The list of all collections. It passes `$then!` one line for each: field and module name, type,
+/// and number.
 ///
-/// Log entries name a collection by its place in this table, snapshots by its number. So lines are
-/// only added at the end.
+/// Log entries identify a collection by its position in this list, and snapshots by its number, so
+/// new lines go only at the end.
 macro_rules! collections {
     ($then:ident) => {
         $then! {
@@ -108,11 +110,11 @@ pub use transaction::{Applied, Transaction};
 
 use serde::{Deserialize, Serialize};
 
-/// What an accepted command answers.
+/// The reply to an accepted command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
     Done,
-    /// How many things the command changed or reached.
+    /// How many items the command changed or reached.
     Count(u64),
     /// For each item of a bulk command, in order: why it was refused, if it was.
     Each(Vec<Option<Refusal>>),
@@ -120,5 +122,5 @@ pub enum Reply {
     Number(u64),
 }
 
-/// The answer to a proposal, the same on every node.
+/// The outcome of a proposal, the same on every node.
 pub type Outcome = Result<Reply, Refusal>;

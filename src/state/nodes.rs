@@ -24,7 +24,7 @@ pub const NODES_MAX: usize = 256;
 /// A node that is up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its id, which stays the same when it starts again.
+    /// Its id, which stays the same across restarts.
     pub node: Uuid,
     /// Log index of the entry that announced this start of its process.
     pub incarnation: u64,
@@ -35,20 +35,20 @@ pub struct Member {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// A process of this node has started. The answer is its incarnation ([`Reply::Number`]).
+    /// A process of this node has started. Replies with its incarnation ([`Reply::Number`]).
     Up {
         node: Uuid,
         host: String,
         address: Option<IpAddr>,
     },
-    /// This incarnation of a node is over, and some of its sessions end. The leader repeats it
-    /// until none is left. A newer incarnation of the same node stays up.
+    /// This incarnation of a node has ended, and a batch of its sessions is closed. The leader
+    /// repeats the command until none is left. A newer incarnation of the same node stays up.
     Down { node: Uuid, incarnation: u64 },
-    /// Every node keeps the state of this index, so that their checksums can be compared.
+    /// Every node pins the state at this index, so that their checksums can be compared.
     Mark,
     /// Every member reads this format: write it from now on. The format never goes down.
     Raise(u8),
-    /// Somebody has a complete backup of the cluster.
+    /// A complete backup of the cluster was taken.
     #[serde(serialize_with = "Since::<2>::unit")]
     BackedUp,
 }
@@ -110,7 +110,7 @@ impl Nodes {
         self.incarnations.get(&node) == Some(&incarnation)
     }
 
-    /// All nodes, the senior first.
+    /// All nodes, the senior member first.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Member>> {
         self.by_incarnation.values()
     }

@@ -1,7 +1,8 @@
-//! What belongs to the company's directory is changed there, and not here.
+//! Rejects changes to data that the LDAP directory owns.
 //!
-//! All protocols get the same refusal, since the log decides it. Whoever is gone from the directory can
-//! be deleted, and once no directory is set, everything is free.
+//! The check runs when the entry is applied, so every protocol gets the same refusal. Users and
+//! groups that have left the directory can be deleted, and without a configured directory nothing
+//! is restricted.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ use super::vcards::{Command as Vcards, SplitVcard};
 use super::{Command, Facts, Question, Refusal};
 use crate::base::jid::{BareJid, Localpart};
 
-/// What must be known to decide.
+/// The lookups that [`check`] needs.
 pub fn questions(command: &Command) -> Vec<Question> {
     let mut questions = Vec::new();
     if let Some(name) = account(command) {
@@ -49,7 +50,7 @@ pub fn check(command: &Command, facts: &Facts) -> Result<(), Refusal> {
     }
 }
 
-/// The account that a command may change although the directory owns it.
+/// The account that the command changes, if the directory could own it.
 fn account(command: &Command) -> Option<&Localpart> {
     match command {
         Command::Users(Users::Update { username, .. } | Users::Rename { from: username, .. })
@@ -77,7 +78,8 @@ fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
     }
 }
 
-/// Properties are kept here alone. Clients send name and mail with them, as they are.
+/// Whether the update changes a field that the directory owns. User properties are local, and
+/// clients send the unchanged name and email along with them.
 fn is_change(changes: &Changes, user: &User) -> bool {
     let differs = |new: &Option<Option<Box<str>>>, old: &Option<Box<str>>| {
         new.as_ref().is_some_and(|new| new != old)
@@ -126,7 +128,8 @@ fn group_owner<'f>(command: &Groups, facts: &'f Facts) -> Option<&'f str> {
     found?.entry.as_ref().map(|entry| &*entry.dn)
 }
 
-/// Who sees a group is decided here. Clients send its people with that, as they are.
+/// Whether the definition changes a field that the directory owns. Sharing is local, and clients
+/// send the unchanged members along with it.
 fn is_other(definition: &Definition, group: &Group) -> bool {
     let differs = |new: &Option<Vec<BareJid>>, role| {
         let new = new.as_ref().map(|new| new.iter().collect::<BTreeSet<_>>());
@@ -296,7 +299,7 @@ mod tests {
         let change = |node: &str, payload: &str| Change {
             node: node.into(),
             id: Arc::clone(&photo),
-            was: Some(7), // there was another one at that time
+            was: Some(7), // a stale version
             payload: Some(payload.into()),
         };
         let revision = Revision {
@@ -366,7 +369,7 @@ mod tests {
         let unlock = Lockouts::Unlock(name("mira"));
         assert!(world.apply(unlock).outcome.is_err());
         renew(&mut world, mira(Entry::default()));
-        assert!(!world.state.lockouts.contains("mira"), "she is back");
+        assert!(!world.state.lockouts.contains("mira"), "the user is back in the directory");
         world
             .apply(Users::Miss(vec![name("mira")]))
             .outcome

@@ -1,7 +1,7 @@
-//! Entity tags, and the conditions that clients make of them (RFC 9110 §13).
+//! Entity tags and conditional requests (RFC 9110 §13).
 //!
-//! A tag is a digest of what the state knows of an item. So nothing is stored for it, and it costs
-//! nothing until somebody asks.
+//! A tag is a keyed digest of an item's content. It is computed on demand, so nothing is stored for
+//! it.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,15 +11,15 @@ use crate::base::formats;
 use crate::base::jid::Localpart;
 use crate::base::secrets::ScramHash;
 
-/// What a client reads and changes as a whole.
+/// A resource that has an entity tag.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
     User(Localpart),
     Group(String),
-    /// All stored contacts of a user.
+    /// A user's stored roster.
     Roster(Localpart),
     Vcard(Localpart),
-    /// The settings and affiliations of a room, without what happens inside.
+    /// The settings and affiliations of a room, without its occupants and history.
     Room(Address),
     Property(String),
     Key(String),
@@ -39,16 +39,16 @@ impl Item {
     }
 }
 
-/// The version of an item.
+/// An entity tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tag(pub [u8; 12]);
 
-/// The key of the digests. Without a key, a tag would let its reader try passwords.
+/// The HMAC key for entity tags. Without a key, a tag would allow offline password guessing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TagKey(Vec<u8>);
 
 impl TagKey {
-    /// `secret` belongs to the cluster.
+    /// `secret` is the cluster key.
     pub fn new(secret: &str) -> Self {
         Self(ScramHash::Sha256.hmac(secret.as_bytes(), b"entity tags"))
     }
@@ -63,7 +63,7 @@ impl TagKey {
 /// The tags of a conditional header.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Tags {
-    /// `*`: whatever there is.
+    /// `*`: matches any existing item.
     Any,
     These(Vec<Tag>),
 }
@@ -95,13 +95,13 @@ impl Precondition {
         self.item.clone().map(Question::Content)
     }
 
-    /// Whether it is true, by the answer to its question.
+    /// Whether it holds, given the result of its lookup.
     pub fn holds(&self, facts: &Facts) -> bool {
         let content = self.item.as_ref().and_then(|item| facts.content(item));
         self.allows(content.map(|content| self.key.tag(content)))
     }
 
-    /// Whether it is true in this state.
+    /// Whether it holds in this state.
     pub fn holds_in(&self, state: &State) -> bool {
         let tag = |item| state.tag(&self.key, item);
         self.allows(self.item.as_ref().and_then(tag))

@@ -1,6 +1,6 @@
-//! What clients keep for themselves on the server (XEP-0049): settings, bookmarks, notes.
+//! Private XML storage (XEP-0049), where clients keep settings, bookmarks and notes.
 //!
-//! The server does not read it. Each element is known by its name and namespace.
+//! The server treats the contents as opaque. Each element is keyed by its name and namespace.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refus
 use crate::base::formats::Since;
 use crate::base::jid::Localpart;
 
-/// The most elements of one user.
+/// The maximum number of elements per user.
 pub const PER_USER: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ pub enum Command {
         key: Arc<str>,
         element: Arc<str>,
     },
-    /// Sets what is left of an element whose other parts are items of PubSub.
+    /// Sets the remainder of an element whose other parts are stored as PubSub items.
     #[serde(serialize_with = "Since::<2>::variant")]
     Split(SplitElement),
 }
@@ -55,7 +55,7 @@ impl Private {
         elements.flat_map(OrdMap::values)
     }
 
-    /// What everybody has stored under a key, after the user of this name.
+    /// Every user's element under a key, starting after the username `after`.
     pub fn all<'s>(
         &'s self,
         key: &'s str,

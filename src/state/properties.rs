@@ -28,10 +28,10 @@ use crate::base::jid::{BareJid, Domain};
 /// only one.
 pub const ADMINS: &str = "admin.authorizedJIDs";
 
-/// The name of a group whose people are administrators, too. It has the name that Openfire gives it.
+/// The name of a group whose members are also administrators. The key is Openfire's.
 pub const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
 
-/// Lists of user and group JIDs that grant rights in the chat and pubsub services.
+/// Lists of user and group JIDs that grant permissions in the MUC and PubSub services.
 pub const MUC_CREATORS: &str = "xmpp.muc.create.jid";
 pub const MUC_SYSADMINS: &str = "xmpp.muc.sysadmin.jid";
 pub const PUBSUB_CREATORS: &str = "xmpp.pubsub.create.jid";
@@ -43,14 +43,14 @@ pub const JID_LISTS: [&str; 4] = [
     PUBSUB_SYSADMINS,
 ];
 
-/// Openfire's property for the secret from which the salts of accounts are made that do not exist.
-/// Here it seeds the [key of the cluster](Properties::cluster_key).
+/// Openfire's property for the secret that derives the salts of nonexistent accounts. Hearth uses
+/// it to seed the [cluster key](Properties::cluster_key).
 pub const CLUSTER_KEY: &str = "sasl.scram-sha-1.server-secret.nonexistent-users";
 
-/// Openfire's property for the servers of the company's directory (LDAP). Without it there is none.
+/// Openfire's property for the LDAP servers. If it is unset, there is no directory.
 pub const DIRECTORY: &str = "ldap.host";
 
-/// Openfire's properties for a message to new accounts: whether there is one, and its text.
+/// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
 pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
 pub const WELCOME: &str = "registration.welcome.message";
 
@@ -60,7 +60,7 @@ pub const KEY_MAX: usize = 255;
 pub const VALUE_MAX: usize = 16_384;
 /// How many properties can be stored.
 pub const PROPERTIES_MAX: usize = 10_000;
-/// The longest value in the audit log, in characters. A longer one is cut.
+/// The longest value in the audit log, in characters. A longer one is truncated.
 const NOTED_MAX: usize = 1000;
 
 /// A stored property.
@@ -69,7 +69,8 @@ pub struct Stored {
     pub value: String,
     /// Whether Openfire would encrypt it. Such values are masked when read.
     pub encrypted: bool,
-    /// Whether it is no property, but the key of the cluster. Only records have such values.
+    /// Marks internal state, such as the cluster key, that is not a property. Set only in snapshot
+    /// records.
     #[serde(with = "Since::<2>")]
     hidden: bool,
 }
@@ -97,7 +98,7 @@ pub enum Command {
         /// Whether it exists even if it is not stored.
         registered: bool,
     },
-    /// Deletes a stored property and all below it (`key.*`). The answer is how many.
+    /// Deletes a stored property and all below it (`key.*`). Replies with how many.
     Delete {
         key: String,
         /// Whether it may be missing.
@@ -107,7 +108,7 @@ pub enum Command {
     },
     /// Sets those properties that are not stored yet.
     Seed(Vec<(String, String)>),
-    /// Makes somebody an administrator, or takes that away.
+    /// Grants or revokes the administrator role.
     #[serde(serialize_with = "Since::<2>::variant")]
     Appoint(Appointment),
 }
@@ -123,7 +124,7 @@ pub fn canonical_key(key: &str) -> &str {
     key.strip_suffix('.').unwrap_or(key).trim()
 }
 
-/// Whether the value is a password or a key, by its name. Nobody can read it then.
+/// Whether the key names a password or secret. Such values cannot be read back.
 pub fn is_secret(key: &str) -> bool {
     let key = key.to_lowercase();
     ["passwd", "password", "cookiekey", "secret", "masterkey"]
@@ -137,7 +138,7 @@ pub struct Properties {
     stored: TrackedMap<String, Stored>,
     /// See [`Properties::cluster_key`]. In format 1 it is a property that can be deleted.
     key: Option<Arc<str>>,
-    /// Who is in the group that [`ADMIN_GROUP`] names.
+    /// The members of the group that [`ADMIN_GROUP`] names.
     group: OrdSet<BareJid>,
 }
 
@@ -150,7 +151,7 @@ impl Properties {
         self.stored.get(key).map(|stored| stored.value.as_str())
     }
 
-    /// What new accounts are told.
+    /// The welcome message for new accounts.
     fn welcome(&self) -> Option<&str> {
         let is_on = self.value(WELCOME_ENABLED) == Some("true");
         let text = self.value(WELCOME).filter(|_| is_on);
@@ -166,15 +167,15 @@ impl Properties {
         }
     }
 
-    /// The secret of the cluster that no interface shows or changes. Entity tags, ids of occupants,
-    /// and the salts of accounts that do not exist are made with it.
+    /// The cluster's secret, which no interface shows or changes. Entity tags, occupant ids and the
+    /// salts of nonexistent accounts are derived from it.
     pub fn cluster_key(&self) -> &str {
         let key = self.key.as_deref();
         key.or_else(|| self.value(CLUSTER_KEY)).unwrap_or_default()
     }
 
-    /// The server's administrators: those that are listed, else the account `admin`. With them those
-    /// of a group.
+    /// The server's administrators: those listed (or else the account `admin`), plus the members of
+    /// the admin group.
     pub fn admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
         self.appointed(domain).chain(self.group.iter().cloned())
     }
@@ -186,8 +187,8 @@ impl Properties {
             .filter(move |jid| seen.insert(jid.clone()))
     }
 
-    /// Whether somebody of this server is one of [`Properties::admins`]. Every request asks, so names
-    /// that are written as they are stored are not parsed.
+    /// Whether a local user is one of [`Properties::admins`]. This runs on every request, so names
+    /// that are already in canonical form are not parsed.
     pub fn is_admin(&self, jid: &BareJid) -> bool {
         let is_same = |name: &str| {
             name == jid.as_str() || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
@@ -218,7 +219,7 @@ impl Properties {
         listed_admins(self.value(ADMINS))
     }
 
-    /// Whether people come from a directory of the company.
+    /// Whether users come from an LDAP directory.
     pub fn has_directory(&self) -> bool {
         self.value(DIRECTORY)
             .is_some_and(|hosts| !hosts.trim().is_empty())
@@ -311,7 +312,8 @@ impl Properties {
         Output::with_event(event)
     }
 
-    /// The others stay as they are, also the account `admin` that no list names.
+    /// Grants or revokes the administrator role. Other administrators are unaffected, including an
+    /// implied `admin`.
     fn appoint(&mut self, cx: &Context, appointment: &Appointment) -> Result<Output, Refusal> {
         let Appointment { jid, is_admin } = appointment;
         if !is_admin && self.group.contains(jid) {
@@ -327,7 +329,8 @@ impl Properties {
         self.change(ADMINS.into(), admins.join(","))
     }
 
-    /// Keeps the value if it is meant to be the key of the cluster and there is none.
+    /// Returns whether `key` is the cluster key's property, and adopts the value if there is no
+    /// cluster key yet.
     fn take_key(&mut self, key: &str, value: &str) -> bool {
         if key == CLUSTER_KEY && self.key.is_none() {
             self.key = Some(value.into());
@@ -335,7 +338,7 @@ impl Properties {
         key == CLUSTER_KEY
     }
 
-    /// Follows a group, and tells if that makes other people administrators.
+    /// Updates the admin group's members, and emits an effect if the administrators changed.
     fn regroup(&mut self, cx: &Context, change: impl FnOnce(&mut OrdSet<BareJid>)) -> Output {
         let before: Vec<BareJid> = self.admins(&cx.domain).collect();
         change(&mut self.group);

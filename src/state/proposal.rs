@@ -1,5 +1,5 @@
-//! What a node proposes: a command with everything uncertain decided, and what retries and the
-//! audit log need.
+//! A Raft proposal: a command with all non-deterministic inputs resolved, plus the data for
+//! deduplication and the audit log.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -11,7 +11,7 @@ use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::jid::Domain;
 
-/// Names a request, so that a retry of it is not executed again.
+/// Identifies a request, so that a retry is not executed again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RequestId(pub Uuid);
@@ -19,29 +19,28 @@ pub struct RequestId(pub Uuid);
 /// A command on its way to the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Proposal {
-    /// A retry has the same id. `None` if the command itself tells a repetition; then its outcome
-    /// is not remembered.
+    /// A retry has the same id. `None` if the command detects duplicates itself; its outcome is
+    /// then not remembered.
     pub id: Option<RequestId>,
-    /// A digest of the request, if a client chose its id (`Idempotency-Key`). It tells a retry from
-    /// another request with the same id.
+    /// A digest of the request, if a client chose its id (`Idempotency-Key`). It distinguishes a
+    /// retry from a different request with the same id.
     pub fingerprint: Option<[u8; 16]>,
     /// When it was proposed.
     pub at: Timestamp,
     /// The XMPP domain of the server.
     pub domain: Domain,
-    /// What the audit log says if the command is executed.
+    /// The audit entry to write if the command is executed.
     pub audit: Option<audit::NewEntry>,
-    /// What is to be done.
     pub command: Command,
-    /// The command is executed only if this is true then.
+    /// The command is executed only if this holds when the entry is applied.
     pub precondition: Option<Box<Precondition>>,
     pub authority: Authority,
-    /// The limits of the account that pays for the command.
+    /// The quota limits of the account that the command is charged to.
     #[serde(with = "Since::<3>")]
     pub quotas: QuotaLimits,
 }
 
-/// A proposal as the log has it.
+/// A proposal as it is stored in the log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LogEntry {
     /// The format that it is written in. Its rules decide what the entry does: see
@@ -51,15 +50,14 @@ pub struct LogEntry {
     /// How far the proposing node had applied the log. An entry that comes much later may be a
     /// retry whose outcome is forgotten, so it is refused.
     pub proposed_after: u64,
-    /// What was proposed.
     pub proposal: Proposal,
 }
 
 impl LogEntry {
-    /// The bytes for the log.
+    /// Encodes the entry for the log.
     ///
     /// # Errors
-    /// The format is not known, or has no place for the command.
+    /// The format is unknown, or cannot represent the command.
     pub fn encode(&self) -> Result<Vec<u8>, DecodeError> {
         encoding::encode(self.format, self)
     }

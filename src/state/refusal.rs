@@ -1,6 +1,6 @@
 //! Why a command was refused.
 //!
-//! Every node refuses the same commands. Each protocol has its own form for these reasons.
+//! Every node refuses the same commands. Each protocol maps these reasons to its own errors.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ pub enum Refusal {
     /// The request may have been executed before, but its outcome is forgotten.
     #[error("the request comes too late to be executed")]
     TooLate,
-    #[error("the precondition is false")]
+    #[error("the precondition failed")]
     PreconditionFailed,
     #[error("there are too many {0}")]
     TooMany(String),
@@ -28,7 +28,7 @@ pub enum Refusal {
     AdministratorsOnly,
     #[error("the API key was deleted or has expired")]
     KeyRevoked,
-    #[error("nobody can give more rights than he has")]
+    #[error("the caller cannot grant more permissions than they have")]
     BeyondRights,
     #[error("no such API key: {0}")]
     KeyNotFound(String),
@@ -39,7 +39,7 @@ pub enum Refusal {
     UserNotFound(String),
     #[error("user exists: {0}")]
     UserExists(String),
-    /// The recipient does not want to hear of the sender.
+    /// The recipient has blocked the sender.
     #[error("blocked by the recipient")]
     Blocked,
     #[error("user is locked out: {0}")]
@@ -61,10 +61,11 @@ pub enum Refusal {
     ContactNotFound(BareJid),
     #[error("contact exists: {0}")]
     ContactExists(BareJid),
-    /// The contact comes from this shared group, or a group of the contact has its name.
+    /// The contact comes from this shared group, or one of the contact's roster groups has its
+    /// name.
     #[error("shared group: {0}")]
     SharedGroup(String),
-    #[error("contact list is full: {0}")]
+    #[error("roster is full: {0}")]
     RosterFull(Localpart),
 
     /// Only full JIDs of this server's domain can have a session.
@@ -113,51 +114,51 @@ pub enum Refusal {
     NotAnOccupant,
     #[error("not allowed to speak in the room")]
     NoVoice,
-    #[error("the password of the room is another one")]
+    #[error("wrong room password")]
     WrongPassword,
     /// The role or affiliation is not high enough.
     #[error("not privileged to do that in the room")]
     NotPrivileged,
-    /// Nobody can do that, or not to somebody with this affiliation.
+    /// The action is never allowed, or not on a user with this affiliation.
     #[error("not allowed in the room")]
     NotAllowed,
-    #[error("nobody can ban himself")]
+    #[error("users cannot ban themselves")]
     OwnBan,
 
-    /// Old messages would stand behind newer ones.
+    /// Migrated messages would be ordered after newer ones.
     #[error("the archive has other messages already")]
     #[serde(serialize_with = "Since::<2>::unit")]
     ArchiveInUse,
-    /// Messages that belong before these are not there.
+    /// The messages that precede these have not been imported.
     #[error("messages are missing before these")]
     #[serde(serialize_with = "Since::<2>::unit")]
     MessagesMissing,
-    /// Something is wrong with a node of PubSub, or with what was asked of it.
+    /// A PubSub request failed.
     #[error(transparent)]
     #[serde(serialize_with = "Since::<2>::variant")]
     PubSub(#[from] Fault),
-    /// An API key or an assistant cannot do this.
+    /// An API key or a delegated administrator lacks this scope.
     #[error("the caller lacks the scope {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     LacksScope(Scope),
-    #[error("the rights of the assistant were taken away or have ended")]
+    #[error("the delegated administrator's permissions were revoked or have expired")]
     #[serde(serialize_with = "Since::<2>::unit")]
     NoAssistant,
-    #[error("can do everything as an administrator: {0}")]
+    #[error("already has all permissions as an administrator: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     IsAdministrator(String),
     /// The text is the distinguished name of the entry.
-    #[error("this comes from the company's directory; change it there: {0}")]
+    #[error("this is managed by the LDAP directory; change it there: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     InDirectory(String),
-    #[error("is an administrator by the group {0}; take the user out of it")]
+    #[error("is an administrator through the group {0}; remove the user from it")]
     #[serde(serialize_with = "Since::<2>::variant")]
     AdministratorByGroup(String),
     #[error("there is no such webhook: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     WebhookNotFound(u64),
-    /// A client has logged in with it, and it has ended meanwhile or was used before.
-    #[error("the token of the device has ended")]
+    /// The token that a client logged in with has since expired or been revoked, or was replayed.
+    #[error("the device's token is no longer valid")]
     #[serde(serialize_with = "Since::<2>::unit")]
     TokenEnded,
     #[error("no such job: {0}")]
@@ -166,7 +167,7 @@ pub enum Refusal {
     #[error("no such file: {0}")]
     #[serde(serialize_with = "Since::<2>::variant")]
     FileNotFound(u64),
-    /// A file cannot be taken.
+    /// An upload was refused.
     #[error(transparent)]
     #[serde(serialize_with = "Since::<2>::variant")]
     File(#[from] files::Fault),

@@ -1,6 +1,6 @@
-//! All collections together, at one log index.
+//! The whole replicated state: all collections at one log index.
 //!
-//! Readers get it, snapshots are written from it, and its checksum shows whether two nodes agree.
+//! Readers query it, snapshots are written from it, and its checksum shows whether two nodes agree.
 
 use std::ops::Range;
 
@@ -13,12 +13,12 @@ use super::{
 };
 use crate::base::formats;
 
-/// The number of [`Requests`] among the records.
+/// The collection number of [`Requests`] in snapshot records.
 const REQUESTS: u8 = 0;
 
 macro_rules! state {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
-        /// The replicated state. A clone costs little, for its maps are persistent.
+        /// The replicated state. Cloning is cheap because its maps are persistent.
         #[derive(Clone, Debug, Default)]
         pub struct State {
             /// Log index of the last entry applied.
@@ -34,7 +34,7 @@ macro_rules! state {
         impl State {
             /// All records, each with the number of its collection. Equal states give equal records.
             pub fn records_in(&self, format: u8) -> Box<dyn Iterator<Item = (u8, Vec<u8>)> + Send + '_> {
-                // Some collections encode at once, others one record after the other.
+                // Some collections encode eagerly and others lazily, so the format is set for both.
                 let mut records = formats::within(format, || {
                     let records = self.requests.records().map(|record| (REQUESTS, record));
                     $(let records = records.chain(self.$module.records().map(|record| ($number, record)));)*
@@ -46,7 +46,7 @@ macro_rules! state {
             /// Adds one record.
             ///
             /// # Errors
-            /// The collection is not known, or the record is damaged.
+            /// The collection is unknown, or the record is corrupt.
             pub fn restore(&mut self, collection: u8, record: &[u8]) -> Result<(), DecodeError> {
                 match collection {
                     REQUESTS => self.requests.restore(record),
@@ -92,7 +92,7 @@ impl State {
         self.records_in(self.nodes.format())
     }
 
-    /// The keys of a ledger that the state refers to.
+    /// The keys of a table that the state refers to.
     pub fn ledger_keys(&self, ledger: Ledger) -> Range<u64> {
         match ledger {
             Ledger::Audit => self.audit.first()..self.audit.last() + 1,
@@ -102,8 +102,8 @@ impl State {
         }
     }
 
-    /// SHA-256 over all records. It reads everything. The index does not count, as some log entries
-    /// change nothing.
+    /// SHA-256 over all records, which reads the whole state. The index is excluded, because some
+    /// log entries change nothing.
     pub fn checksum(&self) -> [u8; 32] {
         let mut sum = Checksum::default();
         for (collection, record) in self.records() {
@@ -113,7 +113,7 @@ impl State {
     }
 }
 
-/// The checksum of a state whose records come one after another.
+/// Computes a state's checksum incrementally from its records.
 #[derive(Clone, Debug, Default)]
 pub struct Checksum(Sha256);
 

@@ -1,7 +1,8 @@
-//! Outcomes by request id, so that a retry gets the first outcome and is not executed again.
+//! Request deduplication: outcomes by request id, so that a retry gets the original outcome and is
+//! not executed again.
 //!
-//! Ids from the cluster itself cover proposals that were sent twice; ids from clients cover their
-//! own retries (`Idempotency-Key`). Of both the newest are kept.
+//! Ids that the cluster generates cover proposals that were sent twice; ids from clients cover
+//! their own retries (`Idempotency-Key`). The newest of each kind are kept.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ type Fingerprint = Option<[u8; 16]>;
 
 #[derive(Serialize, Deserialize)]
 enum Record {
-    /// The newest index that is forgotten, of either kind of ids.
+    /// The newest evicted log index, for each kind of id.
     Forgotten(u64, u64),
     Outcome {
         index: u64,
@@ -31,8 +32,8 @@ enum Record {
     },
 }
 
-/// An outcome in memory. Bulk commands have one line for each item, and most items succeed, so only
-/// refusals are kept. It is small, since each new state copies some dozens of them.
+/// An outcome in memory. Bulk commands have one result per item, and most items succeed, so only
+/// refusals are kept. It must be small, since each new state version copies a few dozen of them.
 #[derive(Clone, Debug)]
 enum Compact {
     Done,
@@ -80,7 +81,7 @@ impl Compact {
 #[derive(Clone, Debug, Default)]
 struct Ids {
     kept: Vector<(u64, RequestId)>,
-    /// Log index of the newest one that is forgotten.
+    /// Log index of the newest evicted id.
     forgotten: u64,
 }
 
@@ -94,8 +95,8 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// The outcome of an earlier request with this id. If that was another request,
-    /// [`Refusal::RequestMismatch`].
+    /// The outcome of an earlier request with this id, or [`Refusal::RequestMismatch`] if that was
+    /// a different request.
     pub fn recall(&self, id: RequestId, fingerprint: Fingerprint) -> Option<Outcome> {
         let (known, outcome) = self.outcomes.get(&id)?;
         Some(if *known == fingerprint {

@@ -1,4 +1,4 @@
-//! What somebody can do who is no administrator: an assistant, or a program with an API key.
+//! The permissions of a delegated administrator or an API key.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -9,7 +9,7 @@ use crate::base::addresses::AddressList;
 use crate::base::clock::Timestamp;
 use crate::base::scopes::Scope;
 
-/// How many requests a key has in a window of time, at all nodes together.
+/// An API key's rate limit: requests per time window, across all nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rate {
     pub requests: u32,
@@ -19,11 +19,11 @@ pub struct Rate {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rights {
     pub scopes: BTreeSet<Scope>,
-    /// When they end.
+    /// When they expire.
     pub expires: Option<Timestamp>,
-    /// From where they can be used, as in [`AddressList::parse`]. Empty: from everywhere.
+    /// The client addresses that may use them, as in [`AddressList::parse`]. Empty: any address.
     pub addresses: String,
-    /// Only keys have one.
+    /// Only API keys have a rate limit.
     pub rate: Option<Rate>,
 }
 
@@ -32,7 +32,7 @@ impl Rights {
         self.scopes.iter().any(|own| own.includes(scope))
     }
 
-    /// Whether they count at this time, for somebody at this address.
+    /// Whether they are valid at this time and from this address.
     pub fn count(&self, at: Timestamp, from: IpAddr) -> bool {
         !self.are_over(at) && AddressList::parse(&self.addresses).allows(from)
     }
@@ -45,7 +45,7 @@ impl Rights {
         self.expires = Some(self.expires.map_or(at, |end| end.min(at)));
     }
 
-    /// Takes away what the other rights do not have. If nothing is left, they end.
+    /// Reduces them to what `to` also allows. If nothing is left, they expire.
     pub fn narrow(&mut self, to: &Self, at: Timestamp) {
         let kept = |scope: &Scope| {
             let reading = Scope {
@@ -67,8 +67,8 @@ impl Rights {
         }
     }
 
-    /// Whether the other rights are no more than these. Rates are not compared: a key that gives
-    /// rights has none.
+    /// Whether these permissions include all of `other`. Rate limits are not compared, because a
+    /// key that grants permissions has none.
     pub fn cover(&self, other: &Self) -> bool {
         let ends_before = |end: Timestamp| other.expires.is_some_and(|other| other <= end);
         other.scopes.iter().all(|scope| self.allow(*scope))

@@ -1,4 +1,4 @@
-//! Chat services (XEP-0045): the domains on which rooms are.
+//! MUC services (XEP-0045): the domains that host rooms.
 //!
 //! Administrators create them, and each has its own rooms.
 
@@ -17,7 +17,7 @@ pub const SERVICES_MAX: usize = 1_000;
 /// A chat service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MucService {
-    /// The labels before the server's domain, as they were given.
+    /// The subdomain before the server's domain, as it was entered.
     pub name: String,
     pub description: Option<String>,
     /// Whether service discovery leaves it out.
@@ -55,7 +55,7 @@ pub fn label<'a>(name: &'a str, server: &Domain) -> &'a str {
     }
 }
 
-/// The domain of the service of this name, unless it is not legal. Letter case does not matter.
+/// The domain of the service with this name, or `None` if it is invalid. Case-insensitive.
 pub fn domain_of(name: &str, server: &Domain) -> Option<Domain> {
     let label = label(name, server);
     if label.is_empty() || label.starts_with('.') || label.ends_with('.') {
@@ -172,7 +172,8 @@ pub mod arbitrary {
             .boxed()
     }
 
-    /// A name that leads to this domain. The API derives the domain from the name, so names are unique.
+    /// A name that maps to this domain. The API derives the domain from the name, so names are
+    /// unique.
     pub fn name_of(domain: &Domain) -> String {
         domain.as_str().replace(".example.org", "").to_uppercase()
     }

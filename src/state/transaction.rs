@@ -1,17 +1,17 @@
-//! The order in which one log entry is applied.
+//! Applies one log entry, in this order:
 //!
-//! 1. A retry gets the outcome that is remembered, and the rest is left out.
-//! 2. Other collections answer the questions of the command.
-//! 3. The rights and the condition of the caller are checked.
+//! 1. A retry gets the remembered outcome, and the remaining steps are skipped.
+//! 2. The command's lookups are resolved by other collections.
+//! 3. The caller's permissions and the precondition are checked.
 //! 4. The command is executed.
-//! 5. Other collections follow its effects.
-//! 6. The audit log and the feed get their entries, and the outcome is remembered.
+//! 5. Other collections react to its effects.
+//! 6. The audit log and the change feed get their entries, and the outcome is remembered.
 //!
-//! For an entry that carries out lines of a job, 2 to 6 are repeated for each line. Before format 3,
+//! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
 //! the feed gets one merged entry for all lines.
 //!
-//! A [`Transaction`] names one [`Step`] after another and takes its result. Whoever holds the
-//! collections carries the steps out: [`super::State`] directly, the actors by messages.
+//! A [`Transaction`] yields one [`Step`] at a time and takes its result. The owner of the
+//! collections executes the steps: [`super::State`] directly, the actors through messages.
 
 use std::collections::VecDeque;
 
@@ -25,17 +25,18 @@ use super::{
 };
 use crate::base::jid::Domain;
 
-/// An entry starts no further line of a job once it has produced so many events, effects and changes,
+/// An entry starts no further line of a job once it has produced this many events, effects and
+/// changes.
 const BATCH_OUTPUTS_MAX: usize = 4_000;
-/// or so many bytes for the ledgers.
+/// An entry starts no further line of a job once it has written this many bytes to tables.
 const BATCH_BYTES_MAX: usize = 4 << 20;
 
-/// What came of one log entry.
+/// The result of applying one log entry.
 #[derive(Debug)]
 pub struct Applied {
-    /// The answer to the proposer.
+    /// The reply to the proposer.
     pub outcome: Outcome,
-    /// What clients may have to know, in order.
+    /// The events to notify clients of, in order.
     pub events: Vec<Event>,
     pub ledger: Vec<LedgerPut>,
 }
@@ -64,11 +65,11 @@ pub struct Transaction {
     effects: VecDeque<(CollectionId, Effect)>,
     audit: Option<audit::NewEntry>,
     touches: Vec<Touch>,
-    /// For the feed.
+    /// Attribution for the change feed.
     origin: Origin,
-    /// How many touches of this entry the feed has already.
+    /// How many touches of this entry are already in the feed.
     touches_written: usize,
-    /// The lines of a job that follow.
+    /// The remaining lines of a job.
     batch: Option<Box<Batch>>,
     /// How many events, effects and changes there were so far.
     outputs: usize,
@@ -78,7 +79,7 @@ pub struct Transaction {
     applied: Applied,
 }
 
-/// What must be known before a command can be executed, each question once.
+/// All lookups that a command needs, deduplicated.
 fn questions(
     command: &Command,
     authority: &Authority,
@@ -99,7 +100,7 @@ impl Transaction {
     /// Begins to apply the entry at `index`.
     ///
     /// # Errors
-    /// The entry must not be executed, because it is a retry. Then this is its outcome.
+    /// The entry is a retry and must not be executed. The error holds its outcome.
     pub fn begin(index: u64, entry: LogEntry, requests: &Requests) -> Result<Self, Applied> {
         if let Some(outcome) = requests.answer(&entry) {
             return Err(outcome.into());
@@ -162,8 +163,8 @@ impl Transaction {
         }
     }
 
-    /// Begins the next line of a job, once all is done for the one before. After the last one, the job
-    /// notes what became of them.
+    /// Begins the next line of a job, once the previous one is complete. After the last line, the
+    /// job records their results.
     fn begin_line(&mut self) -> bool {
         let Some(mut batch) = self.batch.take() else {
             return false;
@@ -191,13 +192,13 @@ impl Transaction {
         true
     }
 
-    /// Before format 3, an entry executes all lines of its piece.
+    /// Before format 3, an entry executes all lines of its batch.
     fn has_room_for_line(&self) -> bool {
         let is_full = self.outputs >= BATCH_OUTPUTS_MAX || self.ledger_bytes >= BATCH_BYTES_MAX;
         self.cx.format < 3 || !is_full && !self.has_pending_cleanup
     }
 
-    /// Takes the last questions that one collection can answer together.
+    /// Takes the trailing lookups that one collection can resolve together.
     fn ask(&mut self) -> Option<Step> {
         let collection = self.questions.last()?.collection();
         let others = |question: &Question| question.collection() != collection;
@@ -234,7 +235,7 @@ impl Transaction {
         Some(Step::follow(collection, effect))
     }
 
-    /// After all others, so that the entry can tell what they found out.
+    /// Runs after all effects, so that the entry includes their notes.
     fn write_audit(&mut self) -> Option<Step> {
         let entry = Box::new(self.audit.take()?);
         self.origin.audited = Some((entry.username.clone(), 0));
@@ -261,7 +262,7 @@ impl Transaction {
         ))
     }
 
-    /// Takes what came of the last step.
+    /// Records the result of the last step.
     pub fn record(&mut self, report: Report) {
         match report {
             Report::Answers(answers) => {

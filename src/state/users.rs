@@ -1,4 +1,4 @@
-//! Accounts: a name, the keys that verify its password, and what an administrator keeps about it.
+//! User accounts: name, SCRAM credentials and profile data.
 
 mod accounts;
 mod assistants;
@@ -41,7 +41,7 @@ pub type Property = (String, String);
 pub struct User {
     /// Display name.
     pub name: Option<Box<str>>,
-    /// Mail address.
+    /// Email address.
     pub email: Option<Box<str>>,
     /// Verifies the password.
     pub verifier: Verifier,
@@ -51,16 +51,16 @@ pub struct User {
     pub modified: Timestamp,
     /// Properties, sorted by key, each key once.
     pub properties: Box<[Property]>,
-    /// What the user can do as an assistant of the administrators.
+    /// The user's permissions as a delegated administrator.
     #[serde(with = "Since::<2>")]
     pub rights: Option<Arc<Rights>>,
-    /// What the company's directory says, if the account comes from there.
+    /// The LDAP entry, if the account comes from the directory.
     #[serde(with = "Since::<2>")]
     pub entry: Option<Arc<Entry>>,
 }
 
 impl User {
-    /// Whether only weaker keys were taken over from another server.
+    /// Whether the account has only a weak hash (SCRAM-SHA-1), migrated from another server.
     pub fn lacks_sha256(&self) -> bool {
         !self.verifier.has(ScramHash::Sha256)
     }
@@ -81,75 +81,67 @@ impl User {
 /// An account to be created.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NewUser {
-    /// Its name.
     pub username: Localpart,
-    /// The name as the client wrote it, for error messages.
+    /// The name as the client sent it, for error messages.
     pub given: String,
-    /// See [`User::name`].
+    /// Display name.
     pub name: Option<Box<str>>,
-    /// See [`User::email`].
     pub email: Option<Box<str>>,
-    /// See [`User::verifier`].
     pub verifier: Verifier,
-    /// Of a repeated key the last value counts.
+    /// If a key is repeated, the last value wins.
     pub properties: Vec<Property>,
 }
 
-/// New values for an account. `None` leaves the old one.
+/// New values for an account. `None` keeps the old value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Changes {
-    /// See [`User::verifier`].
     pub verifier: Option<Verifier>,
-    /// See [`User::name`]. `Some(None)` removes it.
+    /// The display name. `Some(None)` removes it.
     pub name: Option<Option<Box<str>>>,
-    /// See [`User::email`]. `Some(None)` removes it.
+    /// `Some(None)` removes it.
     pub email: Option<Option<Box<str>>>,
     /// Replaces all properties.
     pub properties: Option<Vec<Property>>,
 }
 
-/// What can be done to accounts.
+/// Commands on accounts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Creates all of them, or none.
     Create(Vec<NewUser>),
     /// Changes an account.
     Update {
-        /// Its name.
         username: Localpart,
-        /// The new values.
         changes: Changes,
     },
     /// Renames an account with everything that belongs to it, and changes it.
     Rename {
-        /// Its name so far.
         from: Localpart,
-        /// Its new name.
         to: Localpart,
-        /// The new name as the client wrote it, for error messages.
+        /// The new name as the client sent it, for error messages.
         given: String,
-        /// The new values.
         changes: Changes,
     },
     /// Deletes an account and everything that belongs to it.
     Delete(Localpart),
-    /// Replaces the keys of a password with better ones of the same password. It does nothing if
-    /// the account has other keys by now.
+    /// Hash upgrade: replaces the credentials with stronger ones for the same password. Does
+    /// nothing if they have changed in the meantime.
     #[serde(serialize_with = "Since::<2>::variant")]
     Strengthen(Strengthening),
-    /// Takes in accounts of another server, with their passwords and times. Some may be refused.
+    /// Imports accounts from another server, with their credentials and timestamps. Each may be
+    /// refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
     Put(Transfer),
-    /// Makes somebody an assistant, or takes that away.
+    /// Grants or revokes the permissions of a delegated administrator.
     #[serde(serialize_with = "Since::<2>::variant")]
     Entrust(Trust),
-    /// Takes over people as the company's directory has them now.
+    /// Syncs users from the LDAP directory.
     #[serde(serialize_with = "Since::<2>::variant")]
     Renew(Renewal),
-    /// The directory lacks these people. The answer is how many of them are locked since.
+    /// Marks users as missing from the directory. Replies with how many of them this locks.
     #[serde(serialize_with = "Since::<2>::variant")]
     Miss(Vec<Localpart>),
-    /// A password was right in the directory.
+    /// Records a password that the directory has verified.
     #[serde(serialize_with = "Since::<2>::variant")]
     Remember(Verified),
     /// Renames an account because its directory entry has a new username.
@@ -157,20 +149,20 @@ pub enum Command {
     RenameEntry(EntryRename),
 }
 
-/// Accounts as another server had them.
+/// Accounts imported from another server.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Transfer {
     /// Each with its name.
     pub accounts: Vec<(Localpart, User)>,
-    /// Whether they take the place of accounts of the same name. Otherwise those are refused.
+    /// Whether they replace existing accounts of the same name. Otherwise they are refused.
     pub replaces: bool,
 }
 
-/// Better keys for an account.
+/// Stronger credentials for an account.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Strengthening {
     pub username: Localpart,
-    /// The keys that the password was checked with.
+    /// The credentials that the password was verified against.
     pub old: Verifier,
     pub new: Verifier,
 }
@@ -197,13 +189,13 @@ impl Users {
         self.by_name.len()
     }
 
-    /// How many accounts [lack](User::lacks_sha256) the better keys.
+    /// How many accounts [lack](User::lacks_sha256) a SCRAM-SHA-256 credential.
     pub fn without_sha256(&self) -> usize {
         self.by_name.without_sha256()
     }
 
-    /// One of the accounts. The same seed gives the same one until accounts with names near it come
-    /// or go.
+    /// Picks an account deterministically. The same seed gives the same account until accounts with
+    /// nearby names are created or deleted.
     pub fn any(&self, seed: &[u8]) -> Option<&Arc<User>> {
         let letter = |byte: &u8| char::from(b'a' + byte % 26);
         let near: String = seed.iter().take(8).map(letter).collect();
@@ -280,7 +272,7 @@ impl Users {
                 let changed = Effect::PasswordChanged(name.clone());
                 output.effects.push(changed);
             }
-            // Another server says nothing about rights here.
+            // Imported accounts carry no permissions, so the existing ones are kept.
             let rights = old.and_then(|old| old.rights.clone());
             let user = User { rights, ..user };
             self.by_name.insert(name, Arc::new(user));
@@ -303,7 +295,8 @@ impl Users {
         let mut user = User::clone(found);
         user.modified = cx.at;
         if changes.verifier.is_some() {
-            // Otherwise the directory would have refused. The account is a local one from now on.
+            // The ownership check would have refused this if a directory were configured. The
+            // account becomes a local one.
             user.entry = None;
         }
         user.verifier = changes.verifier.unwrap_or(user.verifier);
@@ -330,7 +323,7 @@ impl Users {
         Ok(Output::with_effect(Effect::UserRenamed { from, to }))
     }
 
-    /// The password stays what it is, so nothing else has to change.
+    /// The password itself is unchanged, so this has no effects.
     fn strengthen(&mut self, better: Strengthening) {
         let Strengthening { username, old, new } = better;
         if let Some(user) = self.get(&username).filter(|user| user.verifier == old) {
@@ -353,7 +346,7 @@ impl Users {
     }
 }
 
-/// A message of the server that waits for a new user.
+/// The welcome message from the server to a new user.
 fn greet(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
     Effect::MessageOffered(Arc::new(Message {
         from: BareJid::new(None, &cx.domain).into(),
@@ -366,7 +359,7 @@ fn greet(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
     }))
 }
 
-/// Sorted by key. Of a repeated key the last value stays.
+/// Sorts by key. If a key is repeated, the last value wins.
 fn sorted(properties: Vec<Property>) -> Box<[Property]> {
     let by_key: BTreeMap<String, String> = properties.into_iter().collect();
     by_key.into_iter().collect()

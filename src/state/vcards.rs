@@ -1,6 +1,6 @@
-//! vCards (XEP-0054), as the client wrote them.
+//! vCards (XEP-0054), stored as the client sent them.
 //!
-//! Only their photos are kept apart: they are the pictures of XEP-0084, which are items of PubSub.
+//! Only photos are stored separately, as XEP-0084 avatars in PubSub.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -35,12 +35,12 @@ pub struct SplitVcard {
     pub vcard: Split,
 }
 
-/// What a user says about himself.
+/// A user's stored vCard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct Card {
     /// The `vCard` element without its photo. Empty if there is none.
     text: Arc<str>,
-    /// The SHA-1 of the picture. It is here so that the entity tag of the vCard covers it.
+    /// The SHA-1 of the avatar. It is here so that the entity tag of the vCard covers it.
     #[serde(with = "Since::<2>")]
     photo: Option<Arc<str>>,
 }
@@ -57,19 +57,19 @@ impl Vcards {
         Some(&card.text).filter(|text| !text.is_empty())
     }
 
-    /// The SHA-1 of the user's picture, if that is an item of PubSub.
+    /// The SHA-1 of the user's avatar, if that is a PubSub item.
     pub fn photo(&self, username: &str) -> Option<&Arc<str>> {
         self.by_owner.get(username)?.photo.as_ref()
     }
 
-    /// All that are stored, after that of the user with this name.
+    /// All stored vCards, starting after this username.
     pub fn after(&self, username: &str) -> impl Iterator<Item = (&Localpart, &Arc<str>)> {
         let beyond = (Bound::Excluded(username), Bound::Unbounded);
         let cards = self.by_owner.range::<_, str>(beyond);
         cards.map(|(name, card)| (name, &card.text))
     }
 
-    /// Changes what is known of a user, and tells it if it is something else then.
+    /// Updates a user's vCard, and emits an event if it changed.
     fn change(&mut self, username: Localpart, change: impl FnOnce(&mut Card)) -> Output {
         let old = self.by_owner.get(&username).cloned().unwrap_or_default();
         let mut new = old.clone();

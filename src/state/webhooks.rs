@@ -1,6 +1,7 @@
-//! Webhooks: addresses that are told what changes, and how far each of them is.
+//! Webhooks: URLs that are notified of changes, and the delivery status of each.
 //!
-//! The feed is their queue. So a webhook is only a place in it, which its deliveries move forward.
+//! The change feed is their queue, so a webhook is only a cursor into it, which its deliveries
+//! advance.
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,10 +16,11 @@ use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::position::Position;
 
-/// How many webhooks there can be.
+/// The maximum number of webhooks.
 pub const WEBHOOKS_MAX: usize = 100;
 
-/// A secret that deliveries are signed with. It must be kept readable.
+/// The secret that deliveries are signed with. Signing needs the secret itself, so it cannot be
+/// hashed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SigningKey(pub Box<[u8]>);
 
@@ -38,13 +40,13 @@ impl fmt::Debug for Authorization {
     }
 }
 
-/// Who has made a webhook. It tells no more than he may read.
+/// The creator of a webhook. It delivers only what its owner may read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Owner {
-    /// As the audit log names him.
+    /// The name as it appears in the audit log.
     pub name: String,
     pub authority: Authority,
-    /// When his API key was created. A later one of the same name is another one.
+    /// When the owner's API key was created, to distinguish it from a later key of the same name.
     pub since: Option<Timestamp>,
 }
 
@@ -52,13 +54,13 @@ pub struct Owner {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
     pub why: String,
-    /// How often it has failed in a row.
+    /// The number of consecutive failures.
     pub times: u32,
-    /// When it is tried again.
+    /// When it is retried.
     pub next: Timestamp,
 }
 
-/// How it goes with the deliveries of a webhook.
+/// The delivery status of a webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     /// Everything up to here is delivered.
@@ -66,7 +68,7 @@ pub struct Standing {
     /// When the oldest change happened that should have been delivered by now.
     pub waiting: Option<Timestamp>,
     pub failure: Option<Failure>,
-    /// Whether the receiver has said that it is gone (410).
+    /// Whether the webhook is disabled because the receiver responded with 410 Gone.
     pub is_off: bool,
     /// Where the batch in flight ends, so that every retry has the same events and `webhook-id`.
     #[serde(with = "Since::<3>")]
@@ -74,7 +76,7 @@ pub struct Standing {
 }
 
 impl Standing {
-    /// With everything up to this position.
+    /// A status with everything delivered up to this position.
     pub fn at(position: Position) -> Self {
         Self {
             position,
@@ -85,14 +87,14 @@ impl Standing {
         }
     }
 
-    /// For how many seconds something has been waiting to be delivered.
+    /// The delivery lag in seconds.
     pub fn behind(&self, at: Timestamp) -> u64 {
         let since = self.waiting.map_or(at, |since| since.min(at));
         u64::try_from((at.0 - since.0) / 1000).unwrap_or(0)
     }
 }
 
-/// What a client says of a webhook.
+/// The settings of a webhook that API clients control.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     pub url: String,
@@ -108,14 +110,14 @@ pub struct Webhook {
     pub owner: Owner,
     pub created: Timestamp,
     pub key: SigningKey,
-    /// The key before the last rotation, and until when it signs, too.
+    /// The key before the last rotation, and until when deliveries are also signed with it.
     pub former: Option<(SigningKey, Timestamp)>,
-    /// The log index at which somebody last changed it. Progress from before that is void.
+    /// The log index of its last change. Progress reports from before that are ignored.
     pub tag: u64,
     pub standing: Standing,
 }
 
-/// How far the deliveries of a webhook are.
+/// A progress report for one webhook.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     pub id: u64,
@@ -124,7 +126,7 @@ pub struct Progress {
     pub standing: Standing,
 }
 
-/// Which webhook somebody changes, and on whose behalf. All but administrators change their own only.
+/// The webhook to change, and on whose behalf. Only administrators can change those of others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Named {
     pub id: u64,
@@ -133,28 +135,28 @@ pub struct Named {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// The answer is its number ([`Reply::Number`]).
+    /// Replies with the webhook's id ([`Reply::Number`]).
     Create {
         settings: Settings,
         owner: Owner,
         key: SigningKey,
         position: Position,
     },
-    /// Also switches it on again.
+    /// Also re-enables a disabled webhook.
     Update {
         named: Named,
         settings: Settings,
-        /// From where on it is told anew, or again.
+        /// Moves the cursor, to skip or replay changes.
         position: Option<Position>,
     },
-    /// The old key signs, too, until this time.
+    /// Deliveries are also signed with the old key until `until`.
     Rotate {
         named: Named,
         key: SigningKey,
         until: Timestamp,
     },
     Delete(Named),
-    /// What the leader tells once a second at most.
+    /// Delivery progress, reported by the leader at most once a second.
     Advance(Vec<Progress>),
 }
 
@@ -198,7 +200,7 @@ impl Webhooks {
 }
 
 impl Webhook {
-    /// Whether somebody can see and change it.
+    /// Whether this caller can see and change it.
     pub fn is_changed_by(&self, who: &Authority) -> bool {
         *who == Authority::Full || *who == self.owner.authority
     }

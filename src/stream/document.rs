@@ -1,5 +1,5 @@
-//! One XML document, read as its bytes come. The parser sees no more than it has to: its work grows
-//! with the size of a slice, and memory with the document.
+//! Incremental parsing of one XML document. The parser gets bounded input, because its work grows
+//! with the size of a slice and its memory with the size of the document.
 
 use rxml::error::EndOrError;
 use rxml::parser::CommentMode;
@@ -10,11 +10,11 @@ use super::errors::{StreamCondition, StreamError};
 use super::limits::Limits;
 use super::tree::{Part, Tree};
 
-/// The most bytes that the parser gets at a time. It looks through the whole slice for each name
-/// and text in it.
+/// The maximum number of bytes passed to the parser at a time. It scans the whole slice for each
+/// name and text node in it.
 const SLICE: usize = 4096;
 
-/// A parser and the elements that it is in.
+/// A parser and its stack of open elements.
 #[derive(Debug)]
 pub(super) struct Document {
     parser: RawParser,
@@ -25,7 +25,7 @@ pub(super) struct Document {
 }
 
 impl Document {
-    /// Begins with the first byte of the document that `tree` is to hold.
+    /// Creates a parser positioned at the first byte of the document that `tree` will hold.
     pub(super) fn new(tree: Tree, limits: &Limits) -> Self {
         let options = Options {
             max_token_length: limits.token_bytes,
@@ -50,7 +50,7 @@ impl Document {
         (self.left, self.most) = (limits.stanza_bytes, limits.stanza_bytes);
     }
 
-    /// Gives back memory that is needed only while something is read.
+    /// Frees buffers that are needed only during parsing.
     pub(super) fn release(&mut self) {
         self.parser.release_temporaries();
         self.tree.release();
@@ -83,10 +83,10 @@ impl Document {
 }
 
 impl Element {
-    /// Reads a document that is one element, such as [`Element`]'s `Display` writes it.
+    /// Parses a document that consists of one element, as written by [`Element`]'s `Display`.
     ///
     /// # Errors
-    /// What to tell a client that sent it.
+    /// The stream error to send to the client.
     pub fn parse(mut text: &[u8], limits: &Limits) -> Result<Self, StreamError> {
         if text.len() > limits.stanza_bytes {
             return Err(too_long());
@@ -104,7 +104,8 @@ impl Element {
     /// As [`Element::parse`].
     pub fn stored(text: &str) -> Result<Self, StreamError> {
         let element = Self::parse(text.as_bytes(), &Limits::stored(text))?;
-        // Escaping grows a text sixfold at most. Only prefixes can make it much longer.
+        // Escaping grows text at most sixfold. Only expanding namespace prefixes can make it much
+        // longer.
         let max = Limits::AFTER_LOGIN.stanza_bytes + 8 * text.len();
         match text.contains("xmlns:") && element.written_len(max).is_none() {
             true => Err(too_long()),

@@ -1,5 +1,5 @@
-//! An XML element with everything in it: what stanzas are made of between reader and writer.
-//! Nothing that a client sent is lost here, so a stanza can be handed on as it came.
+//! The XML element tree that stanzas are made of. It preserves everything that a client sent, so a
+//! stanza can be forwarded unchanged.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ use rxml::strings::CompactString;
 
 use crate::stream::ns;
 
-/// An element: its name and namespace, its attributes, and what is in it.
+/// An element: its name, namespace, attributes and child nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Element {
     pub(super) name: CompactString,
@@ -25,14 +25,14 @@ pub struct Attribute {
     pub(super) value: String,
 }
 
-/// What can be in an element.
+/// A child node of an element.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Node {
     /// Another element.
     Element(Element),
     /// Text, unescaped.
     Text(String),
-    /// An element as canonical XML, with its namespace.
+    /// An element that is already serialised as canonical XML, with its namespace.
     Written(String),
 }
 
@@ -67,12 +67,12 @@ impl Element {
         found.map(|attribute| attribute.value.as_str())
     }
 
-    /// The language of the text in the element, if the element itself names it.
+    /// The element's own `xml:lang` attribute.
     pub fn lang(&self) -> Option<&str> {
         self.attr_in(ns::XML, "lang")
     }
 
-    /// The elements in this one.
+    /// The child elements.
     pub fn children(&self) -> impl Iterator<Item = &Element> {
         self.nodes.iter().filter_map(|node| match node {
             Node::Element(child) => Some(child),
@@ -80,7 +80,7 @@ impl Element {
         })
     }
 
-    /// The first element in this one that has this name in this namespace.
+    /// The first child element with this name and namespace.
     pub fn child(&self, name: &str, namespace: &str) -> Option<&Element> {
         self.children().find(|child| child.is(name, namespace))
     }
@@ -98,7 +98,7 @@ impl Element {
 
 /// Building.
 impl Element {
-    /// An element with nothing in it.
+    /// An empty element.
     pub fn new(name: &'static str, namespace: &'static str) -> Self {
         Self {
             name: CompactString::const_new(name),
@@ -108,14 +108,14 @@ impl Element {
         }
     }
 
-    /// With an attribute; one of the same name is replaced.
+    /// Sets an attribute, replacing one of the same name.
     #[must_use]
     pub fn with_attr(mut self, name: &'static str, value: impl Into<String>) -> Self {
         self.set_attr(name, value);
         self
     }
 
-    /// With an attribute, if there is a value for it.
+    /// Sets an attribute if there is a value.
     #[must_use]
     pub fn with_optional_attr(self, name: &'static str, value: Option<impl Into<String>>) -> Self {
         match value {
@@ -124,35 +124,35 @@ impl Element {
         }
     }
 
-    /// With the language of its text.
+    /// Sets `xml:lang`.
     #[must_use]
     pub fn with_lang(mut self, language: impl Into<String>) -> Self {
         self.set_attr_in(ns::XML, "lang", language.into());
         self
     }
 
-    /// With another element at the end.
+    /// Appends a child element.
     #[must_use]
     pub fn with_child(mut self, child: Self) -> Self {
         self.push(child);
         self
     }
 
-    /// With more elements at the end.
+    /// Appends child elements.
     #[must_use]
     pub fn with_children(mut self, children: impl IntoIterator<Item = Self>) -> Self {
         self.nodes.extend(children.into_iter().map(Node::Element));
         self
     }
 
-    /// With an element at the end that is canonical XML already, and declares its namespace.
+    /// Appends an element that is already serialised as canonical XML and declares its namespace.
     #[must_use]
     pub fn with_written(mut self, element: String) -> Self {
         self.nodes.push(Node::Written(element));
         self
     }
 
-    /// With text at the end.
+    /// Appends text.
     #[must_use]
     pub fn with_text(mut self, text: impl Into<String>) -> Self {
         self.nodes.push(Node::Text(text.into()));
@@ -184,17 +184,17 @@ impl Element {
         }
     }
 
-    /// Takes away an attribute that has no namespace.
+    /// Removes an attribute that has no namespace.
     pub fn remove_attr(&mut self, name: &str) {
         self.attributes.retain(|attribute| !attribute.is("", name));
     }
 
-    /// Puts an element behind all that is in this one.
+    /// Appends a child element.
     pub fn push(&mut self, child: Self) {
         self.nodes.push(Node::Element(child));
     }
 
-    /// Keeps only those elements in this one for which `keep` says so. Text stays.
+    /// Keeps only the child elements for which `keep` returns true. Text is kept.
     pub fn retain_children(&mut self, mut keep: impl FnMut(&Self) -> bool) {
         self.nodes.retain(|node| match node {
             Node::Element(child) => keep(child),

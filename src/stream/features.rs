@@ -1,5 +1,5 @@
-//! What a server offers behind its header (RFC 6120 §4.3.2): one list for each step to a session.
-//! Nothing is offered before its time, so no client can take a step out of order.
+//! Stream features (RFC 6120 §4.3.2): one list for each negotiation step. No feature is advertised
+//! early, so a client cannot take steps out of order.
 
 use super::element::Element;
 use crate::stream::ns;
@@ -8,14 +8,14 @@ fn features(offered: impl IntoIterator<Item = Element>) -> Element {
     Element::new("features", ns::STREAMS).with_children(offered)
 }
 
-/// To a client that is not encrypted: TLS and nothing else.
+/// Before TLS: mandatory STARTTLS and nothing else.
 pub fn before_tls() -> Element {
     let required = Element::new("required", ns::TLS);
     features([Element::new("starttls", ns::TLS).with_child(required)])
 }
 
-/// To a client that has to log in: the SASL mechanisms, the best one first, and what of the
-/// connection they can sign (XEP-0440).
+/// Before authentication: the SASL mechanisms, strongest first, and the channel binding types
+/// (XEP-0440).
 pub fn before_login(
     mechanisms: impl IntoIterator<Item = &'static str>,
     bindings: impl IntoIterator<Item = &'static str>,
@@ -31,14 +31,14 @@ pub fn before_login(
     features([mechanisms]).with_children(bindings)
 }
 
-/// To a client that has logged in: a resource, the session that old clients ask for, and `more`.
+/// After authentication: resource binding, the legacy session feature for old clients, and `extra`.
 pub fn after_login(more: impl IntoIterator<Item = Element>) -> Element {
     let optional = Element::new("optional", ns::SESSION);
     let session = Element::new("session", ns::SESSION).with_child(optional);
     features([Element::new("bind", ns::BIND), session]).with_children(more)
 }
 
-/// To a client that has got its session together with its login: `more` alone.
+/// For a client that bound its resource during authentication: only `extra`.
 pub fn after_binding(more: impl IntoIterator<Item = Element>) -> Element {
     features(more)
 }

@@ -1,8 +1,8 @@
-//! Data forms (XEP-0004): questions to a client, and its answers.
+//! Data forms (XEP-0004): building forms and reading submissions.
 
 use super::{Element, StanzaCondition, StanzaError, ns};
 
-/// The hidden field that says which fields a form has (XEP-0068).
+/// The hidden field that identifies the kind of form (XEP-0068).
 const FORM_TYPE: &str = "FORM_TYPE";
 
 /// A field of a form.
@@ -24,7 +24,7 @@ impl Field {
     }
 }
 
-/// A form to be filled in. The first field has these values already.
+/// A form to be filled in. The first field is prefilled with `values`.
 pub fn form(
     kind: &'static str,
     title: &'static str,
@@ -44,7 +44,7 @@ pub fn form(
 /// The name of a field, its type, and its values.
 pub type Reported = (&'static str, &'static str, Vec<String>);
 
-/// A form that reports something.
+/// A form of type `result`.
 pub fn report(kind: &'static str, fields: impl IntoIterator<Item = Reported>) -> Element {
     let fields = fields
         .into_iter()
@@ -65,7 +65,7 @@ fn field(name: &'static str, kind: &'static str) -> Element {
         .with_attr("type", kind)
 }
 
-/// A field with the values that it has now, and those that it can have.
+/// A field with its current values and its options.
 pub fn offer(name: &str, kind: &str, label: &str, values: &[&str], options: &[&str]) -> Element {
     let value = |text: &&str| Element::new("value", ns::DATA).with_text(*text);
     let option = |text: &&str| {
@@ -81,7 +81,7 @@ pub fn offer(name: &str, kind: &str, label: &str, values: &[&str], options: &[&s
         .with_children(options.iter().map(option))
 }
 
-/// Reads a value that is true or false.
+/// Parses a boolean field value.
 pub fn is_true(value: &str) -> Result<bool, StanzaError> {
     match value.trim() {
         "1" | "true" => Ok(true),
@@ -94,12 +94,12 @@ fn value(text: String) -> Element {
     Element::new("value", ns::DATA).with_text(text)
 }
 
-/// What a client has filled in.
+/// A submitted form.
 #[derive(Clone, Copy, Debug)]
 pub struct Submitted<'f>(&'f Element);
 
 impl<'f> Submitted<'f> {
-    /// The form in `element`, if a client has filled in one.
+    /// The form in `element`, if it is of type `submit`.
     pub fn within(element: &'f Element) -> Option<Self> {
         let form = element.child("x", ns::DATA)?;
         (form.attr("type") == Some("submit")).then_some(Self(form))

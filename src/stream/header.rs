@@ -1,5 +1,5 @@
-//! Stream headers: what a client opens a stream with, and what it is answered (RFC 6120 §4.7).
-//! Over TCP the header is the first tag of a document, over WebSocket an element of its own.
+//! Stream headers (RFC 6120 §4.7): the client's initial header and the server's response. Over TCP
+//! the header is the opening tag of a document; over WebSocket it is a separate element.
 
 use super::element::Element;
 use super::errors::{StreamCondition, StreamError};
@@ -7,17 +7,17 @@ use super::text::{Transport, attribute};
 use crate::base::jid::{BareJid, Domain};
 use crate::stream::ns;
 
-/// The longest name of a language that is kept (RFC 5646 §4.4.1).
+/// The longest language tag that is kept (RFC 5646 §4.4.1).
 const LANGUAGE_MAX: usize = 35;
 
-/// The header of a client.
+/// The client's stream header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientHeader {
     /// The domain that the client wants to talk to.
     pub to: Option<Domain>,
-    /// Who the client says it is. Nothing proves it.
+    /// The identity that the client claims. It is not authenticated.
     pub from: Option<BareJid>,
-    /// The language of texts that do not name theirs.
+    /// The default `xml:lang` of the stream.
     pub language: Option<Box<str>>,
 }
 
@@ -66,14 +66,14 @@ fn is_supported(version: &str) -> bool {
     number(major).is_some_and(|major| major >= 1) && number(minor).is_some()
 }
 
-/// The header of the server.
+/// The server's stream header.
 #[derive(Clone, Copy, Debug)]
 pub struct ServerHeader<'a> {
     /// The domain of the server.
     pub from: &'a Domain,
-    /// Whom the client said to be, if it said so.
+    /// The JID that the client claimed, if any.
     pub to: Option<&'a BareJid>,
-    /// A name for the stream that nobody can guess.
+    /// An unpredictable stream id.
     pub id: &'a str,
 }
 
@@ -107,7 +107,7 @@ impl ServerHeader<'_> {
 }
 
 impl Transport {
-    /// What ends a stream. After an error it follows the error.
+    /// The closing tag of a stream. A stream error is sent before it.
     pub fn end(self) -> &'static str {
         match self {
             Self::Tcp => "</stream:stream>",

@@ -1,24 +1,24 @@
-//! How much a client may send.
-//! Before login anybody may be at the other end, so what is read then is held to much less.
+//! Limits on what a client may send. They are much stricter before authentication, when the peer
+//! could be anyone.
 
-/// The most that a reader takes. What goes beyond ends the stream with `policy-violation`.
+/// A reader's limits. Exceeding one ends the stream with `policy-violation`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Bytes from the opening of the stream to its end or restart.
     pub stream_bytes: u64,
     /// Bytes of a stanza, or of the stream's header.
     pub stanza_bytes: usize,
-    /// Elements within one another.
+    /// Nesting depth of elements.
     pub depth: u32,
     /// Attributes of one element.
     pub attributes: u32,
-    /// Namespace prefixes that can be used at one place.
+    /// Namespace prefixes in scope at once.
     pub prefixes: u32,
     /// Elements, attributes and texts of a stanza, taken together.
     pub nodes: usize,
     /// Bytes of a name or of an attribute's value.
     pub token_bytes: usize,
-    /// Whether there can be comments. They are left out.
+    /// Whether comments are allowed. They are discarded.
     pub comments: bool,
 }
 
@@ -31,12 +31,13 @@ impl Limits {
         attributes: 32,
         prefixes: 16,
         nodes: 256,
-        // A stream may go on after the login, and the parser keeps this limit. Stanzas are shorter now.
+        // The stream may continue after login, and the parser keeps this limit. Until then
+        // `stanza_bytes` is the tighter bound.
         token_bytes: Self::AFTER_LOGIN.token_bytes,
         comments: false,
     };
 
-    /// From then on.
+    /// After the client has logged in.
     pub const AFTER_LOGIN: Self = Self {
         stream_bytes: u64::MAX,
         stanza_bytes: 256 * 1024,
@@ -48,8 +49,8 @@ impl Limits {
         comments: false,
     };
 
-    /// For a text that the server has stored. It was within the limits of whoever has sent it, and the
-    /// API takes more than clients may send.
+    /// For XML that the server has stored. It passed the sender's limits, and the REST API accepts
+    /// more than XMPP clients may send.
     pub fn stored(text: &str) -> Self {
         Self {
             stanza_bytes: text.len(),

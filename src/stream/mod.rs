@@ -1,7 +1,7 @@
-//! Bytes to stanzas and back, without sockets. Whoever holds a connection feeds a reader and sends
-//! what the writers make; every limit is kept here.
+//! Sans-I/O XMPP stream parser and serialiser. The owner of a connection feeds bytes to a reader
+//! and sends what the writers produce. All parsing limits are enforced here.
 //!
-//! It is below the protocol itself, since stanzas are also stored, and come from other servers.
+//! This layer sits below the protocol, because stanzas are also stored and come from other servers.
 
 mod document;
 mod element;

@@ -1,7 +1,7 @@
-//! Lists of what a protocol gives a name in its XML: conditions of errors, mechanisms, types.
-//! Each list stands in the code once, with the names as they are sent.
+//! A macro for enums whose variants have protocol names in XML, such as error conditions,
+//! mechanisms and types. Each list is declared once, with the names as they are sent.
 
-/// An enumeration whose values have names in XML.
+/// Declares an enum whose variants have names in XML.
 macro_rules! names {
     (
         $(#[$about:meta])*
@@ -14,8 +14,8 @@ macro_rules! names {
         }
 
         impl $list {
-            /// All of them.
-            #[allow(dead_code)] // not every list is walked through
+            /// Every variant.
+            #[allow(dead_code)] // not every list is iterated
             pub const ALL: &[Self] = &[$(Self::$value,)+];
 
             /// The name in XML.

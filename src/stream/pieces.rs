@@ -1,4 +1,5 @@
-//! Reads documents that are larger than memory, such as the accounts of a whole server.
+//! Streaming reader for XML documents that are larger than memory, such as the export of a whole
+//! server.
 
 use std::io::{self, Read};
 
@@ -8,7 +9,7 @@ use super::limits::Limits;
 use super::tree::{Part, Tree};
 
 const BUFFER: usize = 64 * 1024;
-/// The most of one piece.
+/// The limits for one chunk.
 const LIMITS: Limits = Limits {
     stanza_bytes: 16 * 1024 * 1024,
     nodes: 1024 * 1024,
@@ -19,27 +20,27 @@ const LIMITS: Limits = Limits {
 
 #[derive(Debug)]
 pub enum Piece {
-    /// The first tag of an element that is too large to be one piece.
+    /// The start tag of a container: an element that is too large to be one chunk.
     Begin(Element),
-    /// A whole element in the last one that has begun.
+    /// A complete child of the innermost open container.
     Element(Element),
-    /// The last one that has begun is over.
+    /// The end of the innermost open container.
     End,
 }
 
-/// The pieces of a document, in their order.
+/// Reads a document as a sequence of chunks.
 pub struct Pieces<R> {
     input: R,
     document: Document,
     buffer: Vec<u8>,
     at: usize,
-    /// How many elements have begun and not ended. `None` before the first.
+    /// How many containers are open. `None` before the first chunk.
     depth: Option<usize>,
 }
 
 impl<R: Read> Pieces<R> {
-    /// `is_large` says, by an element's first tag and the number of those around it, whether it comes
-    /// in pieces.
+    /// `is_container` decides, from an element's start tag and its depth, whether the element is
+    /// read in chunks.
     pub fn new(input: R, is_large: fn(&Element, usize) -> bool) -> Self {
         let tree = Tree::of_frames(LIMITS, is_large);
         Self {
@@ -54,7 +55,7 @@ impl<R: Read> Pieces<R> {
     /// `None` at the end of the document.
     ///
     /// # Errors
-    /// The document is cut off or not well-formed, or cannot be read.
+    /// The document is truncated or not well-formed, or cannot be read.
     pub fn read(&mut self) -> io::Result<Option<Piece>> {
         loop {
             if self.depth == Some(0) {

@@ -1,5 +1,5 @@
-//! What comes in on a TCP connection: the header, stanzas, and the end of the stream.
-//! A reader holds no bytes back, so whoever feeds it knows exactly what is still unread.
+//! Parses an XMPP stream over TCP into the header, stanzas and the end of the stream. The reader
+//! never reads ahead, so the caller knows exactly which bytes are still unread.
 
 use super::document::Document;
 use super::element::Element;
@@ -13,15 +13,15 @@ use super::tree::{Part, Tree};
 pub enum Received {
     /// The header of the stream.
     Header(ClientHeader),
-    /// A stanza, or another element at its level.
+    /// A stanza, or another top-level element.
     Stanza(Element),
-    /// White space between stanzas, by which a client shows that it is alive.
+    /// A whitespace keepalive between stanzas.
     KeepAlive,
     /// The end of the stream.
     End,
 }
 
-/// Reads one stream. After TLS and after login the client opens another one, which needs a new
+/// Reads one stream. The stream restarts after TLS and after authentication, which needs a new
 /// reader.
 #[derive(Debug)]
 pub struct Reader {
@@ -31,13 +31,13 @@ pub struct Reader {
     left: u64,
 }
 
-/// Where the next byte stands.
+/// The reader's position in the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Place {
     BeforeHeader,
     BetweenStanzas,
     Within,
-    /// Behind the end, or behind an error.
+    /// After the end of the stream, or after an error.
     After,
 }
 
@@ -52,17 +52,18 @@ impl Reader {
         }
     }
 
-    /// Goes on with other limits, between two stanzas. That for names and values stays.
+    /// Switches to other limits between two stanzas. The limit for names and attribute values is
+    /// unchanged.
     pub fn relax(&mut self, limits: &Limits) {
         self.document.relax(limits);
         self.left = limits.stream_bytes;
     }
 
-    /// Reads from `input` up to the end of what comes next; `None` if all is read and more is
+    /// Consumes `input` up to the end of the next item; `None` if all of it is consumed and more is
     /// needed.
     ///
     /// # Errors
-    /// What to tell a client that breaks a rule. Whatever comes after that is dropped.
+    /// The stream error to send to the client. All further input is discarded.
     pub fn read(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
         if self.place == Place::After {
             *input = &[];
@@ -77,7 +78,7 @@ impl Reader {
         received
     }
 
-    /// Reads no more than the stream may have.
+    /// Reads within the stream's byte limit.
     fn read_allowed(&mut self, input: &mut &[u8]) -> Result<Option<Received>, StreamError> {
         let allowed = usize::try_from(self.left)
             .unwrap_or(usize::MAX)
@@ -89,7 +90,7 @@ impl Reader {
         self.left -= taken as u64;
         if received.is_none() && !input.is_empty() {
             return Err(StreamError::new(StreamCondition::PolicyViolation)
-                .with_text("this is too much before login"));
+                .with_text("too much data before authentication"));
         }
         Ok(received)
     }
@@ -113,7 +114,7 @@ impl Reader {
     }
 }
 
-/// Whether there was white space.
+/// Skips white space, and returns whether there was any.
 fn skip_white(input: &mut &[u8]) -> bool {
     let white = input
         .iter()

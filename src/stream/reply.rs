@@ -1,8 +1,8 @@
-//! Answers to stanzas: same name, same id, addresses swapped (RFC 6120 §8.1, §8.2.3).
+//! Replies to stanzas: same name, same id, addresses swapped (RFC 6120 §8.1, §8.2.3).
 
 use super::element::Element;
 
-/// The result of an IQ request, still empty.
+/// An empty result for an IQ request.
 pub fn result(request: &Element) -> Element {
     reply(request, "result")
 }

@@ -1,5 +1,5 @@
-//! The only writer of XML for clients.
-//! Everything is escaped here, so that no text can become markup.
+//! Serialises XML for clients. This is the only such writer, and it escapes everything so that no
+//! text can become markup.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,7 +9,7 @@ use super::element::{Attribute, Element, Node};
 use crate::base::xml::{Place, escape};
 use crate::stream::ns;
 
-/// How a stream is carried, which decides what its XML has to declare.
+/// The transport of a stream, which determines the namespaces that its XML must declare.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Transport {
     /// One document for the whole stream: stanzas inherit its default namespace.
@@ -47,8 +47,8 @@ impl Element {
         }
     }
 
-    /// Whether the server made it for the stream itself. What a client sent may give the prefix
-    /// another meaning.
+    /// Whether this is a stream-level element built by the server. An element from a client may
+    /// bind the `stream` prefix to something else.
     fn is_of_server(&self) -> bool {
         self.namespace == ns::STREAMS && self.attr_in(ns::XMLNS, "stream").is_none()
     }
@@ -63,11 +63,11 @@ impl fmt::Display for Element {
     }
 }
 
-/// A stanza that is written once and sent to many: the place of its `to` is open.
+/// A stanza that is serialised once and sent to many recipients, with `to` inserted for each.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StanzaText {
     text: Box<str>,
-    /// Where attributes can be inserted: behind the name of the stanza.
+    /// The offset at which attributes can be inserted: just after the stanza's name.
     open: usize,
     /// See [`StanzaText::subject`].
     subject: OnceLock<Option<Arc<str>>>,
@@ -95,14 +95,14 @@ impl StanzaText {
         }
     }
 
-    /// Takes a stanza that another node has written.
+    /// Wraps a stanza that another node has serialised.
     pub fn of_node(text: String) -> Self {
         let name = text.trim_start_matches('<');
         let name = name.find([' ', '>', '/']).unwrap_or_default();
         Self::written(text, name)
     }
 
-    /// Completes a message from the archive: gives it its addresses, and puts `more` at its end.
+    /// Completes a message from the archive: adds its addresses and appends `extra`.
     pub fn archived(message: &str, from: &str, to: Option<&str>, more: &[Element]) -> Self {
         const NAME: &str = "message";
         let mut text = String::with_capacity(message.len() + 256);
@@ -127,7 +127,7 @@ impl StanzaText {
         Self::written(text, NAME.len())
     }
 
-    /// What the stanza is about, as `find` says. It is asked once, however many get the stanza.
+    /// What the stanza is about, as determined by `find`. The result is cached across recipients.
     pub fn subject(&self, find: fn(&Self) -> Option<Arc<str>>) -> Option<&Arc<str>> {
         self.subject.get_or_init(|| find(self)).as_ref()
     }
@@ -139,12 +139,12 @@ impl StanzaText {
         text
     }
 
-    /// The stanza as other nodes take it.
+    /// The stanza as it is sent to other nodes.
     pub fn as_str(&self) -> &str {
         &self.text
     }
 
-    /// Appends the stanza as it is sent to `to`, or to whoever is connected if that is `None`.
+    /// Appends the stanza addressed to `to`, or without adding an address if that is `None`.
     pub fn write(&self, to: Option<&str>, transport: Transport, out: &mut String) {
         let (name, rest) = self.text.split_at(self.open);
         out.push_str(name);
@@ -157,7 +157,7 @@ impl StanzaText {
         out.push_str(rest);
     }
 
-    /// The bytes of the stanza without an address.
+    /// The size in bytes, before `to` is inserted.
     pub fn size(&self) -> usize {
         self.text.len()
     }
@@ -167,12 +167,12 @@ struct Writer<'e, 'o> {
     out: &'o mut String,
     /// Once `out` is longer, the remaining nodes are skipped.
     max: usize,
-    /// Prefixes and their namespaces, outermost first, as the elements around declare them.
+    /// The prefixes in scope and their namespaces, outermost first.
     declared: Vec<(Cow<'e, str>, &'e str)>,
 }
 
 impl<'e> Writer<'e, '_> {
-    /// Writes an element into one whose default namespace is `around`.
+    /// Writes an element whose parent has the default namespace `parent_default`.
     fn element(&mut self, element: &'e Element, around: &str) {
         self.out.push('<');
         self.out.push_str(&element.name);
@@ -198,7 +198,7 @@ impl<'e> Writer<'e, '_> {
         self.rest(element, &name, default);
     }
 
-    /// Writes all behind the name and the default namespace.
+    /// Writes everything after the name and the default namespace declaration.
     fn rest(&mut self, element: &'e Element, name: &str, default: &str) {
         let declared = self.declared.len();
         let declarations = element
@@ -247,8 +247,7 @@ impl<'e> Writer<'e, '_> {
         }
     }
 
-    /// The prefix that stands for a namespace here, with its colon. One is declared if there is
-    /// none.
+    /// The prefix in scope for a namespace, with its colon. Declares one if there is none.
     fn prefix(&mut self, namespace: &'e str) -> String {
         let known = self.declared.iter().enumerate().rev();
         let mut known = known
@@ -264,7 +263,7 @@ impl<'e> Writer<'e, '_> {
         prefix + ":"
     }
 
-    /// Whether a nearer element gives a prefix another meaning.
+    /// Whether an inner declaration shadows the prefix.
     fn is_hidden(&self, at: usize, prefix: &str) -> bool {
         self.declared[at + 1..]
             .iter()

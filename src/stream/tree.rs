@@ -1,5 +1,5 @@
-//! Puts what the parser reports together to elements, and resolves their namespaces.
-//! It counts while it does so: what is too deep or too much is refused before it takes memory.
+//! Builds elements from parser events and resolves their namespaces. Limits are checked along the
+//! way, so input that is too deep or too large is rejected before it uses memory.
 
 use rxml::strings::{CompactString, NcName};
 use rxml::{Namespace, RawEvent, RawQName};
@@ -9,32 +9,32 @@ use super::errors::{StreamCondition, StreamError};
 use super::limits::Limits;
 use crate::stream::ns;
 
-/// What is known once the parser has reported enough.
+/// A completed unit of the document.
 #[derive(Debug)]
 pub(super) enum Part {
-    /// The first tag of a frame, and the default namespace that it declares.
+    /// The start tag of a frame, and the default namespace that it declares.
     Root(Element, Namespace<'static>),
     /// A whole element.
     Element(Element),
-    /// The last tag of a frame.
+    /// The end tag of a frame.
     End,
 }
 
-/// Whether an element is a frame, by the number of frames around it: it is reported when it begins,
-/// and then what is in it. A stream is one.
+/// Decides from an element and the number of enclosing frames whether it is a frame. A frame, such
+/// as the stream root, is reported at its start tag, and its children are reported one by one.
 pub(super) type IsFrame = fn(&Element, usize) -> bool;
 
-/// The elements that have begun and not ended.
+/// The stack of open elements.
 #[derive(Debug)]
 pub(super) struct Tree {
     limits: Limits,
     is_frame: IsFrame,
-    /// The frames around all elements, outermost first: the default namespace in each, and how many
-    /// prefixes there are outside it.
+    /// The enclosing frames, outermost first: the default namespace of each, and how many prefixes
+    /// are declared outside it.
     frames: Vec<(Namespace<'static>, usize)>,
     open: Vec<Open>,
     tag: Tag,
-    /// The prefixes that can be used here, outermost first.
+    /// The prefixes in scope, outermost first.
     prefixes: Vec<(CompactString, Namespace<'static>)>,
     nodes: usize,
 }
@@ -48,7 +48,7 @@ struct Open {
     prefixes: usize,
 }
 
-/// The first tag of an element: its prefixes are resolved when all declarations in it are read.
+/// A start tag being read. Its prefixes are resolved once all its declarations are known.
 #[derive(Debug, Default)]
 struct Tag {
     prefix: Option<NcName>,
@@ -72,7 +72,7 @@ impl Tree {
         Self::of_frames(limits, |_, _| false)
     }
 
-    /// For a document that is too large to be one element.
+    /// For a document that is too large to hold as one element.
     pub(super) fn of_frames(limits: Limits, is_frame: IsFrame) -> Self {
         Self {
             limits,
@@ -89,13 +89,13 @@ impl Tree {
         self.limits = limits;
     }
 
-    /// Gives back memory that is needed only while elements are read.
+    /// Frees buffers that are needed only during parsing.
     pub(super) fn release(&mut self) {
         self.open.shrink_to_fit();
         self.prefixes.shrink_to_fit();
     }
 
-    /// Takes what the parser reports next.
+    /// Handles the next parser event.
     pub(super) fn add(&mut self, event: RawEvent) -> Result<Option<Part>, StreamError> {
         match event {
             RawEvent::XmlDeclaration(..) => {}
@@ -174,7 +174,7 @@ impl Tree {
         )
     }
 
-    /// The first tag is read: what comes next is in this element.
+    /// Handles the end of a start tag.
     fn enter(&mut self) -> Result<Option<Part>, StreamError> {
         let tag = std::mem::take(&mut self.tag);
         let default = tag.default.unwrap_or_else(|| self.default_around());
@@ -206,7 +206,7 @@ impl Tree {
         Ok(None)
     }
 
-    /// The last tag is read.
+    /// Handles an end tag.
     fn leave(&mut self) -> Option<Part> {
         let Some(Open {
             element, prefixes, ..
@@ -226,7 +226,7 @@ impl Tree {
         None
     }
 
-    /// Text comes in pieces. Between stanzas there may be white space alone.
+    /// Appends text, which arrives in chunks. Only white space is allowed between stanzas.
     fn text(&mut self, text: String) -> Result<(), StreamError> {
         let Some(open) = self.open.last_mut() else {
             let white = text.bytes().all(|byte| byte.is_ascii_whitespace());
@@ -275,8 +275,8 @@ impl Tree {
     }
 }
 
-/// A namespace that a client declares. That of declarations themselves cannot be had: its
-/// attributes would be declarations when they are written again.
+/// Validates a namespace that a client declares. The `xmlns` namespace is rejected, because its
+/// attributes would become declarations when they are serialised again.
 fn declared(namespace: String) -> Result<Namespace<'static>, StreamError> {
     match namespace.as_str() {
         ns::CLIENT => Ok(Namespace::from_str(ns::CLIENT)),
@@ -286,7 +286,7 @@ fn declared(namespace: String) -> Result<Namespace<'static>, StreamError> {
     }
 }
 
-/// No element has the same attribute twice, not even under two prefixes.
+/// Rejects an attribute that occurs twice, even under two different prefixes.
 fn refuse_twins(attributes: &[Attribute]) -> Result<(), StreamError> {
     for (at, one) in attributes.iter().enumerate() {
         if attributes[..at]

@@ -1,5 +1,5 @@
-//! Streams over WebSocket (RFC 7395): each message is one element, and a document of its own.
-//! So nothing has to be remembered between messages, and an idle client costs no parser.
+//! XMPP over WebSocket (RFC 7395). Each message is a self-contained document with one element, so
+//! no state is kept between messages and an idle client needs no parser.
 
 use super::element::Element;
 use super::errors::{StreamCondition, StreamError};
@@ -8,13 +8,13 @@ use super::limits::Limits;
 use super::reader::Received;
 use crate::stream::ns;
 
-/// The name of the protocol in the WebSocket handshake.
+/// The subprotocol name in the WebSocket handshake.
 pub const PROTOCOL: &str = "xmpp";
 
 /// Reads a whole message.
 ///
 /// # Errors
-/// What to tell a client that breaks a rule.
+/// The stream error to send to the client.
 pub fn read(message: &[u8], limits: &Limits) -> Result<Received, StreamError> {
     if !message.starts_with(b"<") {
         return Err(StreamCondition::BadFormat.into());

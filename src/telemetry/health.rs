@@ -24,7 +24,7 @@ use crate::base::clock::Timestamp;
 
 /// The longest message of a finding, in characters.
 const MAX_MESSAGE_LENGTH: usize = 1000;
-/// No certificate is warned of earlier than this before it expires.
+/// The earliest that an expiry warning is raised for a certificate.
 const MAX_EXPIRY_WARNING: Duration = Duration::from_secs(30 * 24 * 3600);
 
 macro_rules! checks {

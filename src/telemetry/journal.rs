@@ -1,6 +1,6 @@
-//! Writes lines for the journal of systemd, with the priority before each (sd-daemon(3)).
+//! Prefixes log lines with their priority for the systemd journal (sd-daemon(3)).
 //!
-//! Without it the journal takes every line for information, and `journalctl -p warning` is empty.
+//! Without it the journal records every line as `info`, and `journalctl -p warning` is empty.
 
 use std::fs;
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ pub fn is_at(descriptor: u8) -> bool {
         .is_ok_and(|out| journal == format!("{}:{}", out.dev(), out.ino()))
 }
 
-/// Tells why the process ends, on standard error.
+/// Prints why the process is exiting to standard error.
 pub fn print_failure(line: &str) {
     let priority = if is_at(2) { priority(Level::ERROR) } else { "" };
     eprintln!("{priority}hearth: {line}");
@@ -66,7 +66,7 @@ impl<'w> MakeWriter<'w> for ErrorOutput {
     }
 }
 
-/// Takes one line, and passes it on as one piece.
+/// A writer for one log line, which emits the priority and the line in a single write.
 pub struct Line<W> {
     priority: &'static str,
     to: W,

@@ -1,4 +1,4 @@
-//! Sets up logging: lines for people on a terminal, JSON elsewhere.
+//! Sets up logging: human-readable lines on a terminal, JSON elsewhere.
 //!
 //! Secrets are masked by their own types, so they cannot reach the log.
 
@@ -21,7 +21,7 @@ use crate::config::{Log, LogFormat};
 
 pub use rate_limit::LogRateLimit;
 
-/// This variable has precedence over the configuration.
+/// The environment variable that overrides `log.filter`.
 pub const FILTER_VARIABLE: &str = "HEARTH_LOG";
 
 #[derive(Debug, thiserror::Error)]
@@ -29,7 +29,7 @@ pub enum TelemetryError {
     /// The filter is not valid.
     #[error("{from}: {why}")]
     BadFilter {
-        /// The variable or the key that has the filter.
+        /// The environment variable or configuration key that the filter came from.
         from: &'static str,
         why: String,
     },
@@ -56,9 +56,9 @@ pub fn start(log: &Log) -> Result<(), TelemetryError> {
     .map_err(|_| TelemetryError::AlreadyStarted)
 }
 
-/// The HTTP library logs an error when a client goes, or sends what is no HTTP, and the TLS library a
-/// warning when clients in Java leave. These are no troubles of this server. Whoever wants to see them
-/// names the target in the filter.
+/// Prepended to every filter. actix-http logs an error when a client disconnects or sends invalid
+/// HTTP, and rustls logs a warning when Java clients disconnect. Neither is a server problem. To
+/// see them, name the target in the filter.
 const ALWAYS: &str = "rustls::common_state=error,actix_http::h1=off";
 
 /// An empty variable counts as absent.

@@ -1,13 +1,13 @@
-//! Limits log lines that many requests would repeat.
+//! Rate-limits log lines that many requests would repeat.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// The time between two lines.
+/// The minimum time between two lines.
 const QUIET: Duration = Duration::from_secs(1);
 
-/// Allows one line in a second, and counts the others.
+/// Allows one line per second, and counts the suppressed ones.
 #[derive(Debug)]
 pub struct LogRateLimit {
     /// When the next line is allowed, in milliseconds since [`LogRateLimit::started`].
@@ -25,7 +25,7 @@ impl LogRateLimit {
         }
     }
 
-    /// How many lines were left out since the last one, or `None` if this one is left out, too.
+    /// How many lines were suppressed since the last one, or `None` if this one is suppressed too.
     pub fn due(&self) -> Option<u64> {
         let elapsed = self.started.get_or_init(Instant::now).elapsed();
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);

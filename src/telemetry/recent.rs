@@ -1,6 +1,6 @@
 //! Keeps the last warnings and errors of this process in memory.
 //!
-//! The console shows them, so that nobody has to open log files to see what is wrong.
+//! The console shows them, so that operators can see problems without opening log files.
 
 use std::collections::VecDeque;
 use std::io::{self, Write};
@@ -13,13 +13,13 @@ const LINE_MAX: usize = 1000;
 
 static LINES: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 
-/// The last warnings and errors, oldest first, as the log has them.
+/// The most recent warnings and errors, oldest first, formatted as in the log.
 pub fn warnings() -> Vec<String> {
     let lines = LINES.lock().unwrap_or_else(PoisonError::into_inner);
     lines.iter().cloned().collect()
 }
 
-/// Takes one line of the log.
+/// A writer that captures one log line and stores it when dropped.
 #[derive(Default)]
 pub struct Recent(Vec<u8>);
 
@@ -46,7 +46,7 @@ impl Drop for Recent {
     }
 }
 
-/// The text without the escape codes that a terminal turns into colours.
+/// Strips ANSI colour codes.
 fn without_colours(text: &str) -> String {
     let mut pieces = text.trim_end().split('\u{1b}');
     let first = pieces.next().unwrap_or_default().to_owned();

@@ -1,4 +1,4 @@
-//! Connections between nodes: TCP, TLS with certificates on both sides, and HTTP/2.
+//! Connections between nodes: HTTP/2 over mutual TLS.
 
 use std::collections::{HashMap, VecDeque};
 use std::io;
@@ -25,19 +25,19 @@ use super::credentials::{Credentials, node_of};
 use super::names::{Name, NodeName};
 use super::resolver::Resolver;
 
-/// The limit for connecting to a node whose address is known, with the TLS handshake.
+/// Covers the TCP connect and the TLS handshake, but not name resolution.
 const DIAL: Duration = Duration::from_secs(1);
-/// The limit for the TLS handshake of an incoming connection.
+/// For the TLS handshake of an incoming connection.
 const HANDSHAKE: Duration = Duration::from_secs(5);
-/// How many incoming connections may be in their handshake.
+/// Maximum number of concurrent incoming handshakes.
 const HANDSHAKES: usize = 64;
-/// How often a refused address is logged at most.
+/// Minimum time between warnings about the same rejected address.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// How many accepted connections wait for the server.
+/// How many accepted connections may wait for the gRPC server.
 const ACCEPT_QUEUE: usize = 64;
-/// The interval of HTTP/2 pings, and the limit for their answer.
+/// The HTTP/2 ping interval, and the timeout for a ping's acknowledgement.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
-/// The HTTP/2 flow-control window in bytes. Log entries are sent without waiting for answers.
+/// The HTTP/2 flow-control window in bytes. Large because log entries are pipelined.
 const WINDOW: u32 = 16 * 1024 * 1024;
 
 /// Makes connections to other nodes.
@@ -49,10 +49,10 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Connects with these credentials, and from this local address if one is given.
+    /// Creates a dialer with these credentials. `from` is the local address to bind, if any.
     ///
     /// # Errors
-    /// The TLS library refuses the configuration.
+    /// rustls rejects the configuration.
     pub fn new(credentials: &Arc<Credentials>, from: Option<IpAddr>) -> io::Result<Self> {
         Ok(Self {
             config: credentials.client()?,
@@ -61,15 +61,16 @@ impl Dialer {
         })
     }
 
-    /// The first address of `host:port`, if it is found soon.
+    /// The first IP address of `host:port`, if it resolves in time.
     pub async fn address(&self, at: &str) -> Option<IpAddr> {
         Some(self.resolver.find(at).await.ok()?.first()?.ip())
     }
 
-    /// Connects to `address` once. The node there must have the expected name.
+    /// Makes one attempt to connect to `address`. The peer's certificate must have the expected
+    /// name.
     ///
     /// # Errors
-    /// There is no answer in time, or another node answers.
+    /// The attempt times out, or a different node responds.
     pub async fn dial(
         &self,
         address: &str,
@@ -87,7 +88,7 @@ impl Dialer {
         expected: Name,
     ) -> io::Result<client::TlsStream<TcpStream>> {
         let name = ServerName::try_from(expected.to_string()).map_err(io::Error::other)?;
-        // One that is silent leaves time for the others.
+        // Split the timeout, so that an unresponsive address leaves time for the others.
         let share = DIAL / u32::try_from(addresses.len()).unwrap_or(u32::MAX).max(1);
         let mut last = late();
         for to in addresses {
@@ -118,12 +119,12 @@ impl Dialer {
         Ok(stream)
     }
 
-    /// A channel that connects at its first use, and again after the connection breaks.
+    /// A channel that connects lazily, and reconnects when the connection breaks.
     pub fn channel(&self, address: &str, expected: Name) -> Channel {
         self.channel_with(address, expected, WINDOW)
     }
 
-    /// The same with a flow-control window of so many bytes.
+    /// Like [`Self::channel`], with a flow-control window of `window` bytes.
     pub fn channel_with(&self, address: &str, expected: Name, window: u32) -> Channel {
         let (dialer, address) = (self.clone(), address.to_owned());
         let connector = tower::service_fn(move |_| {
@@ -141,13 +142,13 @@ impl Dialer {
 }
 
 fn late() -> io::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "no answer in time")
+    io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
 }
 
 /// The other end of an incoming connection.
 #[derive(Clone, Copy, Debug)]
 pub struct Peer {
-    /// The name in its certificate. `None` while it has not joined a cluster.
+    /// The name in its certificate. `None` until it has joined a cluster.
     pub node: Option<NodeName>,
 }
 
@@ -163,7 +164,7 @@ impl Incoming {
     /// dropped.
     ///
     /// # Errors
-    /// The TLS library refuses the configuration.
+    /// rustls rejects the configuration.
     pub fn accept(
         listener: TcpListener,
         credentials: &Arc<Credentials>,
@@ -175,8 +176,7 @@ impl Incoming {
     }
 }
 
-/// Logs refused connections, for each address only now and then: a node tries several times a
-/// second.
+/// Logs failed handshakes, rate-limited per address because a node retries several times a second.
 #[derive(Clone, Default)]
 struct RefusalLog {
     logged: Arc<Mutex<HashMap<IpAddr, Instant>>>,
@@ -184,8 +184,8 @@ struct RefusalLog {
 
 impl RefusalLog {
     fn log(&self, from: IpAddr, error: &io::Error) {
-        // The caller expects another node here. This node has just joined, or its directory was
-        // wiped.
+        // The peer expects a different node at this address: this node has just joined, or its data
+        // directory was wiped.
         let is_expected = matches!(
             rustls_error(error),
             Some(rustls::Error::AlertReceived(
@@ -215,8 +215,8 @@ fn rustls_error(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref()?.downcast_ref()
 }
 
-/// The handshakes in progress, the oldest first. If there are too many, the oldest is aborted. A
-/// node needs only milliseconds, so silent connections cannot keep nodes out.
+/// The handshakes in progress, oldest first. If there are too many, the oldest is aborted. A real
+/// node needs only milliseconds, so idle connections cannot lock nodes out.
 #[derive(Default)]
 struct Handshakes {
     running: VecDeque<AbortHandle>,
@@ -249,7 +249,7 @@ async fn accept(
             accepted = listener.accept() => accepted,
         };
         let Ok((stream, from)) = accepted else {
-            // Most likely there are no free file descriptors. A later attempt may find some.
+            // Most likely out of file descriptors. Retry after a pause.
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -259,7 +259,7 @@ async fn accept(
                 Ok(Ok(incoming)) => drop(ready.send(Ok(incoming)).await),
                 Ok(Err(error)) => refusals.log(from.ip(), &error),
                 Err(_) => {
-                    tracing::debug!(from = %from.ip(), "a TLS handshake on the cluster port took too long")
+                    tracing::debug!(from = %from.ip(), "a TLS handshake on the cluster port timed out")
                 }
             }
         });
@@ -386,7 +386,7 @@ mod tests {
             let mut stream = dialer.dial(&address, Name::Member).await.unwrap();
             let mut seen = incoming.next().await.unwrap().unwrap();
             assert_eq!(seen.peer.node, name);
-            // With its first byte the client reads the tickets for a resumption.
+            // The client processes session tickets when it reads its first byte.
             seen.stream.write_all(b"x").await.unwrap();
             assert_eq!(stream.read_u8().await.unwrap(), b'x');
         }
@@ -400,8 +400,8 @@ mod tests {
         for _ in 0..2 * HANDSHAKES {
             mute.push(TcpStream::connect(&address).await.unwrap());
         }
-        // A busy machine may need several attempts, but less time than a silent connection is
-        // given.
+        // A busy machine may need several attempts, but must succeed before the idle connections
+        // time out.
         let dialer = Dialer::new(&credentials, None).unwrap();
         let dialled = async { while dialer.dial(&address, Name::Member).await.is_err() {} };
         timeout(HANDSHAKE * 3 / 4, dialled).await.unwrap();

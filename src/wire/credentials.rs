@@ -1,11 +1,11 @@
 //! TLS certificates for the nodes, derived from the cluster's secret.
 //!
-//! Operators set one secret instead of managing certificates. The stretched secret is the key of a
-//! certificate authority that exists only in memory. Each node issues its own certificate and
-//! renews it. Without the secret nobody can connect.
+//! Operators set one secret instead of managing certificates. PBKDF2 stretches the secret into the
+//! key of a certificate authority that exists only in memory. Each node issues and renews its own
+//! certificate. Nobody can connect without the secret.
 //!
-//! A node that knows the secret can take any name. The names only protect against reused addresses
-//! and other clusters.
+//! A node that knows the secret can claim any name. Names only protect against reused addresses and
+//! other clusters.
 
 use std::io;
 use std::num::NonZeroU32;
@@ -31,33 +31,32 @@ use crate::base::secrets::Secret;
 
 use super::names::{Name, NodeName};
 
-/// The shortest secret that is accepted, in characters.
+/// In characters.
 const SHORTEST_SECRET: usize = 16;
 
-/// Rounds of PBKDF2. Each guess of the secret takes about a third of a second.
+/// Makes each guess of the secret take about a third of a second.
 const ROUNDS: NonZeroU32 = match NonZeroU32::new(600_000) {
     Some(rounds) => rounds,
     None => NonZeroU32::MIN,
 };
-/// The salt: separates this key from other uses of the secret.
+/// Separates this key from other uses of the secret.
 const PURPOSE: &[u8] = b"hearth cluster authority 1";
-/// The bytes before the 32 bytes of an Ed25519 key in PKCS#8 (RFC 8410).
+/// The PKCS#8 header that precedes the 32 bytes of an Ed25519 key (RFC 8410).
 const PKCS8: [u8; 16] = [
     0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20,
 ];
 
-/// A certificate is valid from this many days before it is issued, because clocks differ.
+/// Certificates are backdated to tolerate clock skew.
 const DAYS_BEFORE: i64 = 30;
-/// A certificate is valid for this many days after it is issued.
+/// Counted from the time of issue.
 const DAYS_AFTER: i64 = 90;
-/// A certificate is renewed after this many days.
 const DAYS_RENEWED: i64 = 15;
 
 #[derive(Debug, thiserror::Error)]
 pub enum CredentialsError {
     #[error("the cluster secret must have at least {SHORTEST_SECRET} characters")]
     Short,
-    #[error("cannot make a certificate: {0}")]
+    #[error("cannot issue a certificate: {0}")]
     Certificate(String),
 }
 
@@ -65,7 +64,7 @@ fn failed(error: impl std::fmt::Display) -> CredentialsError {
     CredentialsError::Certificate(error.to_string())
 }
 
-/// See the module.
+/// The cluster's certificate authority and this node's current certificate.
 pub struct Credentials {
     authority: Issuer<'static, KeyPair>,
     roots: Arc<RootCertStore>,
@@ -116,10 +115,10 @@ impl Credentials {
         }))
     }
 
-    /// Issues a certificate with this name and shows it from now on.
+    /// Issues a certificate with this name and presents it in all later handshakes.
     ///
     /// # Errors
-    /// The certificate cannot be made.
+    /// The certificate cannot be issued.
     pub fn become_node(&self, name: NodeName) -> Result<(), CredentialsError> {
         self.name.store(Some(Arc::new(name)));
         self.renew()
@@ -133,7 +132,7 @@ impl Credentials {
         Ok(())
     }
 
-    /// The current certificate, renewed if that is due. If the renewal fails, the old one is shown.
+    /// The current certificate, renewed first if due. If renewal fails, returns the old one.
     fn shown(&self) -> Arc<CertifiedKey> {
         if is_due(self.current.load().at, Timestamp::now())
             && let Err(error) = self.renew()
@@ -146,7 +145,7 @@ impl Credentials {
     /// The TLS configuration for outgoing connections.
     ///
     /// # Errors
-    /// The TLS library refuses the configuration.
+    /// rustls rejects the configuration.
     pub fn client(self: &Arc<Self>) -> io::Result<Arc<ClientConfig>> {
         let builder = ClientConfig::builder_with_provider(Arc::clone(&self.provider))
             .with_protocol_versions(&[&rustls::version::TLS13]);
@@ -155,8 +154,8 @@ impl Credentials {
             .with_root_certificates(Arc::clone(&self.roots));
         let mut config = builder.with_client_cert_resolver(Arc::new(Shown(Arc::clone(self))));
         config.alpn_protocols = vec![b"h2".to_vec()];
-        // A resumed connection would show the certificate of the first one. A node gets a new name
-        // when it joins.
+        // A resumed TLS session would carry the certificate of the original one, but a node gets a
+        // new name when it joins.
         config.resumption = Resumption::disabled();
         Ok(Arc::new(config))
     }
@@ -164,7 +163,7 @@ impl Credentials {
     /// The TLS configuration for incoming connections.
     ///
     /// # Errors
-    /// The TLS library refuses the configuration.
+    /// rustls rejects the configuration.
     pub fn server(self: &Arc<Self>) -> io::Result<Arc<ServerConfig>> {
         let verifier = WebPkiClientVerifier::builder_with_provider(
             Arc::clone(&self.roots),
@@ -208,8 +207,8 @@ pub(super) fn node_of(certificate: &CertificateDer<'_>) -> Option<NodeName> {
     certificate.valid_dns_names().find_map(NodeName::parse)
 }
 
-/// A certificate from the future is due at once. The clock was wrong when it was issued, and others
-/// may refuse it.
+/// A certificate issued in the future is due immediately: the clock was wrong at the time, and
+/// peers may reject it.
 fn is_due(issued: Timestamp, now: Timestamp) -> bool {
     issued > now || now.millis().saturating_sub(issued.millis()) > DAYS_RENEWED * 24 * 3600 * 1000
 }

@@ -1,7 +1,7 @@
-//! The messages between nodes, and the connections that carry them.
+//! Transport between nodes: the protobuf messages and the connections that carry them.
 //!
-//! `make proto` generates the code of the messages from `proto/`. Every connection uses TLS 1.3
-//! with certificates on both sides; see [`Credentials`].
+//! `make proto` generates the message code from `proto/`. Every connection uses mutual TLS 1.3; see
+//! [`Credentials`].
 
 mod connections;
 mod credentials;

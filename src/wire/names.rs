@@ -15,7 +15,7 @@ pub struct NodeName {
 }
 
 impl NodeName {
-    /// Reads what [`fmt::Display`] writes.
+    /// Parses the [`fmt::Display`] form.
     pub fn parse(text: &str) -> Option<Self> {
         let (node, cluster) = text
             .strip_suffix(".hearth")?
@@ -34,12 +34,12 @@ impl fmt::Display for NodeName {
     }
 }
 
-/// Who must answer at the other end of a connection.
+/// The identity that the peer of a connection must have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Name {
     /// Any node that knows the secret. For seed nodes, whose names are not known yet.
     Member,
-    /// Only this node, even if another one has its address now.
+    /// Only this node, even if another node has taken over its address.
     Node(NodeName),
 }
 

@@ -1,8 +1,8 @@
-//! Finds the addresses of nodes by their names.
+//! A caching DNS resolver for node addresses.
 //!
-//! A name server that is silent costs five seconds before the next one is asked (resolv.conf(5)),
-//! which is longer than a connection may take. So a lookup goes on when nobody waits for it any
-//! more. What it finds is for the next attempt, and for times when no name server answers.
+//! An unresponsive name server costs five seconds before the next one is tried (resolv.conf(5)),
+//! which exceeds the connect timeout. A lookup therefore continues after its caller has given up.
+//! Its result serves the next attempt, and is the fallback while no name server responds.
 
 use std::collections::HashMap;
 use std::io;
@@ -15,26 +15,26 @@ use futures_util::future::{BoxFuture, Shared};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
-/// How long a name is waited for that has no address yet,
+/// How long to wait for a name that has no cached address.
 const FIRST: Duration = Duration::from_secs(1);
-/// and one whose last address may still be right.
+/// How long to wait before falling back to the cached address.
 const AGAIN: Duration = Duration::from_millis(200);
 
 type Found = Result<Vec<SocketAddr>, Arc<io::Error>>;
 type Lookup = dyn Fn(String) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
 
-/// See the module. Clones share what was found.
+/// Resolves `host:port`. Clones share the cache.
 #[derive(Clone)]
 pub struct Resolver {
     lookup: Arc<Lookup>,
-    /// One for each node that was ever called.
+    /// One entry for each node that was ever dialed.
     names: Arc<Mutex<HashMap<String, Name>>>,
 }
 
 struct Name {
-    /// What was found last.
+    /// The last successful result.
     last: Vec<SocketAddr>,
-    /// The newest lookup. It may be over.
+    /// The latest lookup, which may have finished.
     lookup: Shared<BoxFuture<'static, Found>>,
 }
 
@@ -45,7 +45,7 @@ impl std::fmt::Debug for Resolver {
 }
 
 impl Resolver {
-    /// Asks as the operating system does.
+    /// Uses the system resolver.
     pub fn new() -> Self {
         Self::with(|name| async { Ok(lookup_host(name).await?.collect()) }.boxed())
     }
@@ -65,7 +65,7 @@ impl Resolver {
     /// The addresses of `host:port`; at least one.
     ///
     /// # Errors
-    /// No name server knows the name, or none has answered yet. A later call may find it.
+    /// The name does not resolve, or the lookup is still pending. A later call may succeed.
     pub async fn find(&self, at: &str) -> io::Result<Vec<SocketAddr>> {
         if let Ok(address) = at.parse() {
             return Ok(vec![address]);
@@ -88,7 +88,7 @@ impl Resolver {
         }
     }
 
-    /// What was found last, and a lookup that is under way.
+    /// Returns the cached addresses and the pending lookup, which it starts if there is none.
     fn look_up(&self, at: &str) -> (Vec<SocketAddr>, Shared<BoxFuture<'static, Found>>) {
         let mut names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
         let mut last = Vec::new();
@@ -118,7 +118,7 @@ mod tests {
 
     use super::*;
 
-    /// Each permit lets one lookup end.
+    /// A resolver that completes one lookup per permit.
     fn slow(answers: &Arc<Semaphore>) -> Resolver {
         let answers = Arc::clone(answers);
         Resolver::with(move |_| {
@@ -140,7 +140,7 @@ mod tests {
         answers.add_permits(1);
         let expected: Vec<SocketAddr> = vec!["192.0.2.1:1".parse().unwrap()];
         assert_eq!(resolver.find("node:1").await.unwrap(), expected);
-        // No name server answers any more.
+        // Name servers no longer respond.
         assert_eq!(resolver.find("node:1").await.unwrap(), expected);
         assert!(resolver.find("other:1").await.is_err());
     }

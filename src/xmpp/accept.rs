@@ -1,4 +1,4 @@
-//! Accepts connections of XMPP clients, and serves each in a task of its own.
+//! Accepts XMPP client connections and serves each in its own task.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -21,13 +21,13 @@ use super::wire::Wire;
 use crate::telemetry::LogRateLimit;
 use crate::telemetry::metrics::xmpp::{self as metrics, Way};
 
-/// How long to wait when the system has no more files for connections.
+/// Delay after a failed `accept`, typically because the process is out of file descriptors.
 const NO_FILES: Duration = Duration::from_millis(100);
-/// How long a client may be silent at first.
+/// How long to wait for the first bytes, which may be a PROXY protocol header.
 const FIRST_BYTE: Duration = Duration::from_secs(10);
 
 impl Server {
-    /// Accepts connections for ever.
+    /// Runs the accept loop. Never returns.
     pub async fn accept(self: Arc<Self>, listener: TcpListener, way: Way) {
         static LIMIT: LogRateLimit = LogRateLimit::new();
         loop {
@@ -44,7 +44,7 @@ impl Server {
     }
 
     fn begin(self: &Arc<Self>, socket: TcpStream, address: IpAddr, way: Way) {
-        let _ = socket.set_nodelay(true); // it is a matter of speed alone
+        let _ = socket.set_nodelay(true); // only affects latency
         let client = Arrival {
             wire: Wire::Tcp(socket),
             is_proxy: self.service.forwarding.trusts(address),
@@ -55,7 +55,7 @@ impl Server {
         self.serve(client);
     }
 
-    /// Serves a client, if there is a place for it.
+    /// Serves a client, unless a connection limit is reached.
     pub fn serve(self: &Arc<Self>, client: Arrival) {
         let address = (!client.is_proxy).then_some(client.address);
         let Some((place, stranger)) = self.admission.admit(address) else {
@@ -74,13 +74,13 @@ impl Server {
         }
         let (mut channel, begun) =
             client.into_channel(started, Pace::new(&self.service.config().xmpp));
-        // What a login needs is kept apart, and given back before the session begins.
+        // Boxed, so that the memory of the negotiation is freed before the session starts.
         let start = Box::pin(self.negotiate(&mut channel, &begun)).await;
         let start = match start {
             Ok(start) => start,
             Err(stop) => {
                 let is_ended = channel.end(&stop).await;
-                drop(stranger); // a node that stops waits no longer
+                drop(stranger); // shutdown need not wait for the drain
                 if is_ended {
                     channel.drain().await;
                 }
@@ -110,7 +110,8 @@ impl Server {
         }
     }
 
-    /// Reads the address of the client, if a proxy sends it. False if the client must not log in.
+    /// Reads the client's address from the PROXY protocol header, if there is one. Returns false if
+    /// the connection must be closed.
     async fn identify(&self, client: &mut Arrival, stranger: &mut Stranger) -> bool {
         let Wire::Tcp(socket) = &mut client.wire else {
             return true;
@@ -170,7 +171,7 @@ impl Server {
     }
 }
 
-/// Notes that a connection is closed because of a limit.
+/// Counts and logs a connection that is rejected because of a limit.
 fn refuse(address: IpAddr) {
     static LIMIT: LogRateLimit = LogRateLimit::new();
     metrics::REFUSED.add(1);
@@ -186,11 +187,11 @@ pub struct Arrival {
     /// Whether the address is that of a trusted proxy.
     pub is_proxy: bool,
     pub way: Way,
-    /// Whether the connection is encrypted already.
+    /// Whether the connection is already encrypted.
     pub is_secure: bool,
 }
 
-/// As [`Arrival`], without the connection.
+/// An [`Arrival`] without its transport.
 struct Begun {
     at: Instant,
     address: IpAddr,

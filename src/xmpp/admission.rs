@@ -1,7 +1,7 @@
-//! Limits the number of connections: all, those without a session, and those without a session from
-//! one address.
+//! Connection limits: in total, for connections without a session, and for those per client
+//! address.
 //!
-//! Before login anybody may be at the other end, so few such connections are allowed.
+//! The peer is untrusted until it has authenticated, so only a few such connections are allowed.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -14,20 +14,20 @@ use crate::config::Xmpp;
 #[derive(Debug)]
 pub struct Admission {
     connections: Arc<Semaphore>,
-    /// Those that have no session yet.
+    /// Permits for connections that have no session yet.
     strangers: Arc<Semaphore>,
     most_strangers: u32,
     per_address: usize,
     by_address: Arc<Mutex<HashMap<IpAddr, usize>>>,
 }
 
-/// A place among all connections.
+/// A permit that counts towards the total connection limit.
 pub type Place = OwnedSemaphorePermit;
 
-/// A place among those that have no session yet. It is free again when this is dropped.
+/// A permit for a connection that has no session yet. Dropping it releases it.
 #[derive(Debug)]
 pub struct Stranger {
-    /// `None` until a proxy has named the client.
+    /// `None` until the proxy has sent the client's address.
     address: Option<IpAddr>,
     per_address: usize,
     by_address: Arc<Mutex<HashMap<IpAddr, usize>>>,
@@ -47,8 +47,8 @@ impl Admission {
         }
     }
 
-    /// Places for a new connection; `None` if there are none. Without an address
-    /// [`Stranger::set_address`] has to follow.
+    /// Acquires the permits for a new connection, or returns `None` if a limit is reached. Without
+    /// an address, the caller must call [`Stranger::set_address`] later.
     pub fn admit(&self, address: Option<IpAddr>) -> Option<(Place, Stranger)> {
         let place = Arc::clone(&self.connections).try_acquire_owned().ok()?;
         let mut stranger = Stranger {
@@ -61,7 +61,7 @@ impl Admission {
         is_admitted.then_some((place, stranger))
     }
 
-    /// Waits until no client is logging in. Meanwhile no new connection is admitted.
+    /// Waits until no client is logging in. No new connection is admitted while it waits.
     pub async fn strangers_gone(&self) {
         let all = self.strangers.acquire_many(self.most_strangers);
         let _ = all.await; // the semaphore is never closed
@@ -69,7 +69,8 @@ impl Admission {
 }
 
 impl Stranger {
-    /// Counts the connection for this address. False if there are too many from there.
+    /// Counts the connection against this address. Returns false if the address has reached its
+    /// limit.
     #[must_use]
     pub fn set_address(&mut self, address: IpAddr) -> bool {
         let mut by_address = lock(&self.by_address);

@@ -1,4 +1,5 @@
-//! Logs a client in: asks the service what the machine of SASL wants to know.
+//! SASL authentication: drives the login state machine and performs its lookups through the
+//! service.
 
 use std::time::Duration;
 
@@ -23,7 +24,8 @@ use crate::base::secrets::{ScramHash, Secret};
 use crate::telemetry::metrics::Bound;
 use crate::telemetry::metrics::xmpp::LOGINS;
 
-/// How long a client may be silent that has asked for something out of turn. It may wait for the end.
+/// Idle timeout after a premature stream management request, since the client may just wait for the
+/// stream to close.
 const AFTER_REFUSAL: Duration = Duration::from_secs(3);
 
 impl Negotiation<'_> {
@@ -67,7 +69,7 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Tells a client that it has logged in, with all that it has asked for.
+    /// Sends the SASL success, with the results of any inline requests.
     async fn enter(
         &mut self,
         user: Localpart,
@@ -90,7 +92,7 @@ impl Negotiation<'_> {
         Ok(entry)
     }
 
-    /// Opens the stream, and offers what the account has that the client names there.
+    /// Opens the stream and offers the mechanisms available to the account in the header's `from`.
     async fn offer(&mut self) -> Result<Login, Stop> {
         let header = self.answer_header().await?;
         let service = &self.server.service;
@@ -102,7 +104,7 @@ impl Negotiation<'_> {
             false => Vec::new(),
         };
         let offer = Offer::new(&hashes, bindings, self.is_secure);
-        // Older nodes do not know what the log learns of such logins.
+        // Nodes before format 2 cannot apply the commands that SASL2 logins propose.
         let offer = match service.local().nodes.format() {
             ..2 => offer,
             _ => offer.extended(name.is_some(), service.token_lifetime().is_some()),
@@ -116,7 +118,7 @@ impl Negotiation<'_> {
         Ok(Login::new(service.domain().clone(), offer).from(header.from))
     }
 
-    /// Answers a question of the machine; `None` if it has none.
+    /// Performs the lookup that the state machine requests. `None` if it requests none.
     async fn look_up(&self, login: &mut Login, name: &mut String, next: &mut Next) -> Option<Next> {
         match next {
             Next::Credential { name: asked, hash } => {
@@ -187,7 +189,7 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Whether too many logins of this name, or from this address, have failed of late.
+    /// Whether logins are throttled after recent failures for this username or address.
     fn has_to_wait(&self, name: &str) -> bool {
         let wait = self.server.service.login_wait(self.address, Some(name));
         let has_to_wait = wait.is_some();
@@ -212,7 +214,7 @@ impl Negotiation<'_> {
         }
     }
 
-    /// Counts failures, so that guessing becomes slow.
+    /// Records a failed login, to throttle password guessing.
     async fn note_failure(&self, answer: &Element, name: &str) {
         let condition = answer.children().next().map_or("", Element::name);
         if answer.name() != "failure" {

@@ -1,18 +1,17 @@
-//! What a client is about to be sent, in order.
+//! The ordered queue of items that are waiting to be written to a client.
 //!
-//! Who enters a room may get thousands of stanzas. With stream management each of them is kept
-//! until the client acknowledges it. So more of a list is written only when the client has
-//! acknowledged enough.
+//! A client that joins a room may receive thousands of stanzas, and stream management retains each
+//! one until it is acknowledged. So lists are written incrementally, as the client acknowledges.
 
 use std::collections::VecDeque;
 
 use super::outbox::{Item, Outgoing};
 use super::pubsub::Notification;
 
-/// How many messages from the archive are read at a time.
+/// How many archived messages are read at a time.
 const PAGE: usize = 50;
 
-/// What can be written next.
+/// The next unit to write.
 pub enum Part {
     Stanza(Outgoing),
     /// See [`Item::History`].
@@ -30,7 +29,7 @@ impl Backlog {
         self.0.is_empty()
     }
 
-    /// Puts items behind all others.
+    /// Appends items to the queue.
     pub fn add(&mut self, mut items: VecDeque<Item>) {
         match self.0.is_empty() {
             true => self.0 = items,
@@ -38,23 +37,23 @@ impl Backlog {
         }
     }
 
-    /// Puts stanzas before all others.
+    /// Prepends stanzas to the queue.
     pub fn add_first(&mut self, stanzas: Vec<Outgoing>) {
         if !stanzas.is_empty() {
             self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
         }
     }
 
-    /// Takes out everything.
+    /// Removes and returns all items.
     pub fn take(&mut self) -> VecDeque<Item> {
         std::mem::take(&mut self.0)
     }
 
-    /// The next part. Lists wait until the client has room for more.
+    /// The next part. Everything but single stanzas waits until the client has room for more.
     pub fn next(&mut self, has_room: bool) -> Option<Part> {
         loop {
             let Some(first) = self.0.front_mut() else {
-                self.0 = VecDeque::new(); // an idle client needs no memory for it
+                self.0 = VecDeque::new(); // frees the buffer of an idle client
                 return None;
             };
             let part = match first {
@@ -71,7 +70,7 @@ impl Backlog {
             match self.0.pop_front() {
                 Some(Item::Stanza(one)) => return Some(Part::Stanza(one)),
                 Some(Item::Notification(one)) => return Some(Part::Notification(one)),
-                _ => {} // a list is at its end
+                _ => {} // an exhausted list
             }
         }
     }

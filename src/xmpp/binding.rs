@@ -14,8 +14,8 @@ use crate::state::Refusal;
 use crate::state::devices::DeviceLogin;
 
 impl Negotiation<'_> {
-    /// Carries out a request for a resource. A request that is refused is answered, and the client
-    /// can make another one.
+    /// Handles a bind request. A rejected request yields an error response, and the client can try
+    /// again.
     pub async fn bind_resource(
         &mut self,
         user: &Localpart,
@@ -56,7 +56,7 @@ impl Negotiation<'_> {
     }
 }
 
-/// What the client asked for, or a resource that nobody else has.
+/// The requested resource, or a random one.
 fn resource(asked: &Element) -> Result<Resource, StanzaError> {
     let text = asked.child("resource", ns::BIND).map(Element::text);
     let text = match text.filter(|text| !text.is_empty()) {
@@ -66,11 +66,11 @@ fn resource(asked: &Element) -> Result<Resource, StanzaError> {
     Resource::parse(&text).map_err(|_| StanzaCondition::BadRequest.into())
 }
 
-/// What the log learns of a new session beside its JID.
+/// The properties of a new session that are replicated along with its JID.
 pub struct Wanted {
-    /// Whether the client wants copies of messages.
+    /// Whether the client has enabled message carbons.
     pub carbons: bool,
-    /// The device of the client, if it has named one.
+    /// The client's device, if it has identified one.
     pub device: Option<DeviceLogin>,
 }
 
@@ -90,7 +90,7 @@ pub async fn open(
     };
     match server.service.open_session(jid.clone(), &connection).await {
         Ok(serial) => {
-            // Nobody else sets it.
+            // Cannot fail: this is the only place that sets it.
             let _ = client.session.set((jid.clone(), serial));
             Ok(Bound {
                 client,
@@ -108,8 +108,8 @@ pub async fn open(
     }
 }
 
-/// How the client is told (RFC 6120 §7.6.2, §7.7.2). An account that has just been locked or
-/// deleted loses its stream.
+/// Maps a failure to its stanza error (RFC 6120 §7.6.2, §7.7.2). An account that has just been
+/// locked or deleted gets a stream error instead.
 fn refusal(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
     Ok(match error {
         ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_)) => {

@@ -14,13 +14,13 @@ use crate::base::jid::{Jid, Localpart};
 use crate::state::State;
 use crate::state::blocks::StanzaKind;
 
-/// An element with the addresses that come to a block list or leave it.
+/// An element that lists the JIDs added to or removed from a blocklist.
 pub fn list<'j>(name: &'static str, jids: impl IntoIterator<Item = &'j Jid>) -> Element {
     let item = |jid: &Jid| Element::new("item", ns::BLOCKING).with_attr("jid", jid.to_string());
     Element::new(name, ns::BLOCKING).with_children(jids.into_iter().map(item))
 }
 
-/// Refuses a stanza to somebody whom its sender blocks (§3.5).
+/// Rejects a stanza to a recipient that the sender has blocked (XEP-0191 §3.5).
 pub fn check_recipient(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let state = session.service().local();
     if state.privacy_allows(&session.jid, to, StanzaKind::Other) {

@@ -1,4 +1,5 @@
-//! What the server can do, and digests of that (XEP-0115), so that each side asks only once.
+//! The server's service discovery features, and entity capabilities hashes (XEP-0115) that let both
+//! sides cache them.
 
 use std::sync::OnceLock;
 
@@ -15,10 +16,10 @@ use crate::actions::pubsub::access::has_accounts;
 use crate::actions::relays::relays;
 use crate::state::State;
 
-/// The name of the program.
+/// The software name.
 pub const NAME: &str = "Hearth";
 
-/// What the server can do.
+/// The features that are always advertised.
 const SERVER: &[&str] = &[
     ns::DISCO_INFO,
     ns::DISCO_ITEMS,
@@ -37,10 +38,10 @@ const SERVER: &[&str] = &[
     ns::RETRACT_0,
 ];
 
-/// What stands for the program.
+/// The caps `node`, which identifies the software.
 pub const NODE: &str = "urn:hearth:server";
 
-/// Which of the features are on that depend on properties or on the store format.
+/// Which optional features are enabled. They depend on properties or on the store format.
 fn options(state: &State) -> [bool; 4] {
     [
         register::is_on(state),
@@ -50,7 +51,7 @@ fn options(state: &State) -> [bool; 4] {
     ]
 }
 
-/// What the server is and can do now.
+/// The server's current `disco#info` result.
 pub fn server_info(state: &State) -> Element {
     info_with(options(state)).with_children(contact_addresses::form(state))
 }
@@ -68,7 +69,7 @@ fn info_with([registers, has_relays, has_pep, has_privacy]: [bool; 4]) -> Elemen
         features.push(ns::PRIVACY);
     }
     if has_pep {
-        // Older clients look for it here, and not at their accounts.
+        // Older clients look for PEP on the server instead of on their account.
         identities.push(identity("pubsub", "pep"));
         features.push(ns::PUBSUB);
         features.extend(pubsub::FEATURES);
@@ -77,7 +78,7 @@ fn info_with([registers, has_relays, has_pep, has_privacy]: [bool; 4]) -> Elemen
 }
 
 pub fn of_server(service: &Service) -> Element {
-    // Every login needs one of these.
+    // Cached per combination of options, because every login needs one.
     static VERSIONS: [OnceLock<String>; 16] = [const { OnceLock::new() }; 16];
     let state = service.local();
     let options = options(&state);
@@ -94,13 +95,12 @@ pub fn of_server(service: &Service) -> Element {
         .with_attr("ver", version)
 }
 
-/// The digest of an answer.
+/// The verification string (`ver`) of a `disco#info` result.
 pub fn version(info: &Element) -> String {
     STANDARD.encode(Sha1::digest(digested(info)))
 }
 
-/// What the digest is made of (§5.1). It has every identity, feature, field and value, each with a
-/// `<` at its end.
+/// The input of the hash (§5.1): every identity, feature, field and value, each followed by `<`.
 pub fn digested(info: &Element) -> String {
     let attr = |one: &Element, name| one.attr(name).unwrap_or_default().to_owned();
     let named = |name| {
@@ -129,7 +129,7 @@ pub fn digested(info: &Element) -> String {
     all.flat_map(|part| [part, "<".to_owned()]).collect()
 }
 
-/// The kind of a form, and its fields with their values.
+/// A form's `FORM_TYPE`, followed by its sorted fields and their values.
 fn form(form: &Element) -> Option<Vec<String>> {
     if !form.is("x", ns::DATA) {
         return None;
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
     use crate::xmpp::forms::report;
 
-    /// The second example of the XEP.
+    /// The complex generation example of XEP-0115.
     #[test]
     fn the_digest_covers_everything_in_an_answer() {
         let named = |name, language| {

@@ -1,4 +1,4 @@
-//! Copies of messages for the other clients of both users (XEP-0280).
+//! Message carbons (XEP-0280): copies for the other clients of the sender and the recipient.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::base::jid::Jid;
 use crate::state::State;
 use crate::state::sessions::Session;
 
-/// Whether a user gets a copy of what came, or of what another client of the user has sent.
+/// Whether a carbon copies a received message, or one sent by another of the user's clients.
 #[derive(Clone, Copy, Debug)]
 pub enum Direction {
     Received,
@@ -19,7 +19,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// That of a message for the clients of its recipient.
+    /// The direction of the carbons for the recipient's clients.
     pub fn to_recipient(from: &Jid, to: &Jid) -> Self {
         match from.bare == to.bare {
             true => Self::Sent,
@@ -36,7 +36,8 @@ impl Direction {
 }
 
 impl Server {
-    /// The other clients of a sender that want copies. Notes to oneself come to all clients anyway.
+    /// The sender's other sessions that have enabled carbons. None for a message to oneself, which
+    /// reaches all clients anyway.
     pub fn copied_of_sender(&self, state: &State, from: &Jid, to: &Jid) -> Vec<Arc<Session>> {
         let sender = from.bare.local_user(self.service.domain());
         let sender = sender.filter(|_| from.bare != to.bare);
@@ -48,7 +49,7 @@ impl Server {
     }
 }
 
-/// A copy for clients of one user. It keeps the type of the message (§9).
+/// A carbon for sessions of one user. It keeps the type of the message (§9).
 pub fn copy(
     direction: Direction,
     sessions: &[Arc<Session>],

@@ -1,6 +1,6 @@
-//! The certificate for clients, and what is wrong with it.
+//! Loads the TLS certificate for XMPP clients and detects problems with it.
 //!
-//! Clients only say that they cannot connect. So the node tells its operator before that happens.
+//! Clients only report that they cannot connect, so the node warns the operator in advance.
 
 use std::fs;
 use std::io;
@@ -20,7 +20,7 @@ use crate::base::jid::Domain;
 use crate::http::local;
 use crate::telemetry::health::{Severity, expires_soon};
 
-/// Why a certificate cannot be used: the file, the cause, and what to do.
+/// Why a certificate cannot be used. Each message names the file, the cause and the remedy.
 #[derive(Debug, thiserror::Error)]
 pub enum CertificateError {
     #[error("cannot read the {what} for XMPP clients, {}: {error}{}", file.display(), advice(error))]
@@ -33,15 +33,15 @@ pub enum CertificateError {
     NoCertificate(PathBuf),
     #[error("there is no key in {}: it needs one in PEM, without a password", .0.display())]
     NoKey(PathBuf),
-    #[error("the key in {} does not fit the first certificate in {}: {why}; both files have to come from one order, with the server's certificate before its chain", key.display(), cert.display())]
+    #[error("the key in {} does not match the first certificate in {}: {why}; use the key that the certificate was issued for, and put the server's certificate before its chain", key.display(), cert.display())]
     Apart {
         cert: PathBuf,
         key: PathBuf,
         why: rustls::Error,
     },
-    #[error("cannot make a certificate for XMPP clients: {0}")]
+    #[error("cannot generate a certificate for XMPP clients: {0}")]
     NotMade(#[from] rcgen::Error),
-    #[error("cannot keep the certificate for XMPP clients in {}: {error}", file.display())]
+    #[error("cannot store the certificate for XMPP clients in {}: {error}", file.display())]
     NotKept { file: PathBuf, error: io::Error },
     #[error("cannot offer TLS to XMPP clients: {0}")]
     Tls(#[from] rustls::Error),
@@ -57,14 +57,14 @@ fn advice(error: &io::Error) -> String {
     }
 }
 
-/// A certificate with its key, as they were read.
+/// A certificate chain and its private key, as loaded from disk.
 #[derive(Debug)]
 pub struct Certificate {
     pub key: Arc<CertifiedKey>,
     file: PathBuf,
 }
 
-/// Why clients refuse a certificate, or soon will.
+/// Why clients reject a certificate, or soon will.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Trouble {
     #[error("the XMPP certificate expired on {}, so clients reject it; replace {}", day(*.0), .1.display())]
@@ -92,10 +92,10 @@ fn day(at: Timestamp) -> String {
 }
 
 impl Certificate {
-    /// Reads both files.
+    /// Loads the certificate chain and the private key from PEM files.
     ///
     /// # Errors
-    /// They cannot be read, or are no certificate with its key.
+    /// A file is unreadable or malformed, or the key does not match the certificate.
     pub fn read(cert: &Path, key: &Path) -> Result<Self, CertificateError> {
         let text = |what, file: &Path| {
             fs::read(file).map_err(|error| CertificateError::Unreadable {
@@ -123,7 +123,7 @@ impl Certificate {
         })
     }
 
-    /// When its validity begins.
+    /// The start of the validity period.
     fn start(&self) -> Option<Timestamp> {
         match self.judged_at(Duration::ZERO)? {
             webpki::Error::CertNotValidYet { not_before, .. } => {
@@ -133,7 +133,7 @@ impl Certificate {
         }
     }
 
-    /// When clients begin to refuse it.
+    /// The end of the validity period.
     pub fn end(&self) -> Option<Timestamp> {
         let never = Duration::from_secs(u32::MAX.into()) * 100;
         match self.judged_at(never)? {
@@ -145,7 +145,7 @@ impl Certificate {
         }
     }
 
-    /// What the operator should know about it. The worst comes first.
+    /// The most severe problem to report to the operator, if any.
     pub fn trouble(&self, domain: Option<&Domain>, now: Timestamp) -> Option<Trouble> {
         let file = || self.file.clone();
         let end = self.end();
@@ -163,8 +163,8 @@ impl Certificate {
         Some(Trouble::EndsSoon(end, file()))
     }
 
-    /// What the library for certificates says of it at some time. It looks at the dates first. Nobody
-    /// is trusted here, so there is always something.
+    /// The verification error that `webpki` reports at the given time. It checks the validity
+    /// period first. With no trust anchors, verification always fails.
     fn judged_at(&self, since_epoch: Duration) -> Option<webpki::Error> {
         let certificate = EndEntityCert::try_from(self.key.cert.first()?).ok()?;
         let time = UnixTime::since_unix_epoch(since_epoch);
@@ -173,7 +173,7 @@ impl Certificate {
         judged.err()
     }
 
-    /// A certificate or a domain that cannot be compared counts as right.
+    /// Whether the certificate is valid for the domain. True if either cannot be parsed.
     fn is_for(&self, domain: &Domain) -> bool {
         let certificate = self.key.cert.first().map(EndEntityCert::try_from);
         let name = idna::domain_to_ascii(domain.as_str()).ok();
@@ -259,7 +259,7 @@ mod tests {
             (&cert, &looped, ["the key", "loop.pem: "]),
             (&key, &key, ["no certificate", "key.pem"]),
             (&cert, &cert, ["no key", "cert.pem"]),
-            (&cert, &other_key, ["does not fit", "cert.pem"]),
+            (&cert, &other_key, ["does not match", "cert.pem"]),
         ] {
             let said = Certificate::read(cert_file, key_file)
                 .unwrap_err()

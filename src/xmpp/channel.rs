@@ -1,6 +1,6 @@
-//! A stream of elements to and from one client, over any transport.
+//! The XML stream to and from one client, over any transport.
 //!
-//! Every wait can be given up and begun again, so a session can be ended while it reads or writes.
+//! Reads and writes are cancel safe, so a session can be closed while it is waiting in either.
 
 use std::collections::VecDeque;
 use std::io;
@@ -19,26 +19,25 @@ use super::stream::{
 use super::tls::Acceptor;
 use super::wire::Wire;
 
-/// How long a client may take to accept what is written at once. Slower ones are gone, or read
-/// nothing.
+/// Timeout of one flush. A client that takes longer is gone or has stopped reading.
 const WRITE_TIME: Duration = Duration::from_secs(30);
-/// How long the last words to a client may take.
+/// Timeout of each step in closing a stream.
 const CLOSE_TIME: Duration = Duration::from_secs(2);
 /// The most whitespace to skip before a TLS handshake, in bytes.
 const WHITESPACE_MAX: usize = 64;
 
-/// Why nothing more comes from a client.
+/// Why a stream ends.
 #[derive(Debug)]
 pub enum Stop {
-    /// The client has ended the stream.
+    /// The client closed the stream.
     Ended,
     /// The connection is broken.
     Lost,
-    /// The session goes on at another node.
+    /// The session was resumed on another node.
     Moved,
-    /// The node stops. The client can go on with its session at another one.
+    /// The node is shutting down. The client can resume its session on another node.
     Leaving,
-    /// The server ends the stream, and says why.
+    /// The server closes the stream with a stream error.
     Error(StreamError),
 }
 
@@ -52,18 +51,18 @@ pub struct Channel {
     wire: Wire,
     pace: Pace,
     limits: &'static Limits,
-    /// Of a stream that is one document.
+    /// The incremental parser. `None` for WebSocket, where each message is its own document.
     reader: Option<Box<Reader>>,
     unread: Bytes,
-    /// What waits to be written: for a WebSocket each element apart, else all in one text.
+    /// Pending output: one string per element for WebSocket, a single string for TCP.
     waiting: VecDeque<String>,
-    /// Bytes of the first text that are written.
+    /// How many bytes of the first pending string have been written.
     written: usize,
-    /// Whether the client has got our header: an error can only come behind it.
+    /// Whether our stream header has been sent. A stream error must follow it.
     pub is_open: bool,
-    /// Whether this node has caught up with the cluster since the last bytes came.
+    /// Whether this node has passed a read barrier since the last bytes arrived.
     pub is_caught_up: bool,
-    /// The element in which the next one belongs.
+    /// An element that wraps the next element sent.
     around: Option<Box<Element>>,
 }
 
@@ -89,7 +88,7 @@ impl Channel {
         self.wire.transport()
     }
 
-    /// Expects a new stream on the same connection.
+    /// Restarts the stream on the same connection.
     pub fn restart(&mut self, limits: &'static Limits) {
         let is_tcp = self.transport() == Transport::Tcp;
         self.reader = is_tcp.then(|| Box::new(Reader::new(limits)));
@@ -97,7 +96,7 @@ impl Channel {
         self.is_open = false;
     }
 
-    /// Goes on with the same stream, and other limits.
+    /// Changes the limits without restarting the stream.
     pub fn relax(&mut self, limits: &'static Limits) {
         if let Some(reader) = &mut self.reader {
             reader.relax(limits);
@@ -117,7 +116,7 @@ impl Channel {
         })
     }
 
-    /// The next thing that the client sends.
+    /// Receives the next stream event from the client.
     pub async fn receive(&mut self) -> Result<Received, Stop> {
         loop {
             if let Some(received) = self.parse()? {
@@ -136,7 +135,7 @@ impl Channel {
         }
     }
 
-    /// The reader is also asked when nothing is left: then it gives back its memory.
+    /// The reader is also called with empty input, which lets it free its buffers.
     fn parse(&mut self) -> Result<Option<Received>, StreamError> {
         let Some(reader) = &mut self.reader else {
             let message = std::mem::take(&mut self.unread);
@@ -154,7 +153,7 @@ impl Channel {
         received
     }
 
-    /// Puts something behind all that waits to be written.
+    /// Appends to the pending output.
     pub fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
         let transport = self.transport();
         match self.waiting.back_mut() {
@@ -174,8 +173,8 @@ impl Channel {
         self.put_with(|transport, text| element.write(transport, text));
     }
 
-    /// Puts the next element at the end of this one: only the session that goes on can say how far it
-    /// was (XEP-0198 §10.2).
+    /// Sends the next element as the last child of `wrapper`. Only the resumed session knows its
+    /// stanza count, which goes inside the SASL2 success (XEP-0198 §10.2).
     pub fn answer_within(&mut self, around: Element) {
         self.around = Some(Box::new(around));
     }
@@ -184,7 +183,7 @@ impl Channel {
         self.put_with(|transport, text| stanza.write(to, transport, text));
     }
 
-    /// Writes all that waits.
+    /// Writes all pending output.
     pub async fn flush(&mut self) -> Result<(), Stop> {
         if self.waiting.is_empty() {
             return Ok(());
@@ -231,8 +230,8 @@ impl Channel {
         Ok(())
     }
 
-    /// Negotiates TLS on a connection that has none, and expects a new stream. Returns what the
-    /// client can sign of the connection.
+    /// Performs the TLS handshake on a plaintext connection and restarts the stream. Returns the
+    /// connection's channel bindings.
     pub async fn start_tls(&mut self, tls: &Acceptor) -> Result<Vec<ChannelBinding>, Stop> {
         let Wire::Tcp(socket) = std::mem::replace(&mut self.wire, Wire::Closed) else {
             return Err(Stop::Lost);
@@ -243,14 +242,15 @@ impl Channel {
         Ok(bindings)
     }
 
-    /// Ends the stream and the connection.
+    /// Closes the stream and the connection.
     pub async fn close(&mut self, why: &Stop) {
         if self.end(why).await {
             self.drain().await;
         }
     }
 
-    /// Ends the stream, and says why. False if the client need not be waited for.
+    /// Closes the stream with the appropriate error. Returns false if there is no need to wait for
+    /// the client to close.
     pub async fn end(&mut self, why: &Stop) -> bool {
         if matches!(why, Stop::Lost) {
             return false;
@@ -261,7 +261,7 @@ impl Channel {
             Stop::Moved => self.put(&StreamError::new(StreamCondition::Conflict).to_element()),
             _ => {}
         }
-        // A stream that was ended cannot be resumed (XEP-0198 §7).
+        // A cleanly closed stream cannot be resumed (XEP-0198 §7).
         if !matches!(why, Stop::Leaving) {
             self.put_with(|transport, text| text.push_str(transport.end()));
         }
@@ -274,8 +274,8 @@ impl Channel {
         is_ended && !matches!(why, Stop::Leaving)
     }
 
-    /// Waits until the client closes the connection. If it were closed with unread bytes, TCP would
-    /// reset it, and the client might not see why the stream has ended.
+    /// Waits until the client closes the connection. Closing with unread bytes would send a TCP
+    /// reset, and the client might miss the stream error.
     pub async fn drain(&mut self) {
         let drained = async { while let Ok(Some(_)) = self.wire.read().await {} };
         let _ = timeout(CLOSE_TIME, drained).await;

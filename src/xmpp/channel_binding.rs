@@ -1,4 +1,5 @@
-//! What a client and this server both know of their TLS connection, and nobody between them.
+//! TLS channel binding data for SASL (RFC 5929, RFC 9266), which a man in the middle cannot
+//! reproduce.
 
 use ring::digest::{self, Algorithm, SHA256, SHA384, SHA512};
 use rustls::pki_types::{AlgorithmIdentifier, alg_id};
@@ -8,7 +9,8 @@ use super::login::{BindingType, ChannelBinding};
 
 const LABEL: &[u8] = b"EXPORTER-Channel-Binding";
 
-/// All that the client of this connection can sign. `end_point` is what it sees of the certificate.
+/// The channel bindings available on this connection. `end_point` is the hash of the server's
+/// certificate.
 pub fn of_connection(tls: &ServerConnection, end_point: Option<&[u8]>) -> Vec<ChannelBinding> {
     let all = [
         (BindingType::Exporter, exporter(tls)),
@@ -18,8 +20,8 @@ pub fn of_connection(tls: &ServerConnection, end_point: Option<&[u8]>) -> Vec<Ch
     all.into_iter().filter_map(known).collect()
 }
 
-/// `tls-exporter` (RFC 9266 §2). Before TLS 1.3 it is safe only with an extension that rustls does
-/// not tell us about.
+/// `tls-exporter` (RFC 9266 §2). Before TLS 1.3 it is only safe with the extended master secret,
+/// and rustls does not report whether that was negotiated.
 fn exporter(tls: &ServerConnection) -> Option<Vec<u8>> {
     if tls.protocol_version() != Some(ProtocolVersion::TLSv1_3) {
         return None;
@@ -28,8 +30,8 @@ fn exporter(tls: &ServerConnection) -> Option<Vec<u8>> {
     secret.ok().map(|secret: [u8; 32]| secret.into())
 }
 
-/// `tls-server-end-point` of a certificate (RFC 5929 §4.1): its hash, by the hash function of its
-/// signature. `None` if clients do not agree on one.
+/// `tls-server-end-point` of a certificate (RFC 5929 §4.1): its hash under the hash function of its
+/// signature algorithm. `None` if clients disagree on the function for that algorithm.
 pub fn end_point(certificate: &[u8]) -> Option<Vec<u8>> {
     let (parts, _) = element(certificate)?;
     let (_, signature) = element(parts)?;
@@ -60,10 +62,10 @@ fn hash_of(signature: &[u8]) -> Option<&'static Algorithm> {
     found.map(|(_, hash)| hash)
 }
 
-/// The content of the first element of DER, and all behind the element.
+/// Splits off the first DER element. Returns its content and the remaining input.
 fn element(der: &[u8]) -> Option<(&[u8], &[u8])> {
     let ([_tag, size], rest) = der.split_first_chunk::<2>()?;
-    // From 128 on, the number of bytes that have the size.
+    // Long form: from 128 up, the low bits give the number of length bytes.
     let (size, rest) = match usize::from(*size) {
         size @ ..128 => (size, rest),
         long => {
@@ -112,7 +114,7 @@ mod tests {
         assert_eq!(end_point(&[&[0x30, 0x89][..], &[0xff; 9]].concat()), None);
     }
 
-    /// Both ends of a connection in memory.
+    /// Both ends of an in-memory TLS connection.
     async fn connected(
         version: &'static rustls::SupportedProtocolVersion,
     ) -> (

@@ -1,7 +1,7 @@
-//! What a client is not woken for while nobody looks at it (XEP-0352).
+//! Client state indication (CSI, XEP-0352): defers unimportant stanzas while a client is inactive.
 //!
-//! Presence, chat states and personal events wait, and only the newest of each kind. Everything else
-//! goes at once and takes along what has waited. So a client gets all in an order that makes sense.
+//! Presence, chat states and PEP events are queued, keeping only the newest per sender and topic.
+//! Any other stanza is sent immediately and flushes the queue first, which preserves order.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -16,18 +16,18 @@ use crate::actions::properties;
 use crate::base::jid::Jid;
 use crate::state::State;
 
-/// More stanzas never wait, whatever the property says,
+/// Hard limit on queued stanzas, regardless of the configured capacity.
 const STANZAS_MAX: usize = 1000;
-/// and no more bytes.
+/// Hard limit on queued bytes.
 const BYTES_MAX: usize = 512 << 10;
 
-/// What clients are told of it before they bind a resource.
+/// The stream feature, advertised before resource binding.
 pub fn feature(state: &State) -> Option<Element> {
     let is_on = properties::CSI_ENABLED.get(state);
     is_on.then(|| Element::new("csi", ns::CLIENT_STATE))
 }
 
-/// Waits until it is time to send what was held back.
+/// Sleeps until the queue is due to be flushed, or forever if there is no deadline.
 pub async fn until(due: Option<Instant>) {
     match due {
         Some(due) => Box::pin(sleep_until(due)).await, // boxed, because idle sessions must be small
@@ -35,14 +35,14 @@ pub async fn until(due: Option<Instant>) {
     }
 }
 
-/// What was held back, oldest first.
+/// The deferred stanzas of an inactive client, oldest first.
 #[derive(Debug)]
 pub struct Held {
     capacity: usize,
     longest: Duration,
     due: Option<Instant>,
     stanzas: BTreeMap<u64, (Arc<str>, Outgoing)>,
-    /// The place of each subject in `stanzas`.
+    /// The position in `stanzas` of each deduplication key.
     places: HashMap<Arc<str>, u64>,
     next: u64,
     bytes: usize,
@@ -62,14 +62,14 @@ impl Held {
         }
     }
 
-    /// When all has to be sent, whatever comes.
+    /// When the queue must be flushed at the latest.
     pub fn due(&self) -> Option<Instant> {
         self.due
     }
 
-    /// Holds a stanza back for the client `own`. It is given back if it has to go now.
+    /// Defers a stanza for the client `own`, or returns it if it must be sent immediately.
     pub fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
-        // Messages from the archive are confirmed by their order.
+        // Archived messages are acknowledged by position, so they cannot be deferred.
         let subject = Some(&one.stanza).filter(|_| !one.is_archived);
         let subject = subject.and_then(|stanza| stanza.subject(subject_of));
         let Some(subject) = subject.filter(|subject| !is_about(subject, own)).cloned() else {
@@ -89,7 +89,7 @@ impl Held {
         Ok(())
     }
 
-    /// Takes away what the client need not know any more.
+    /// Drops the queued stanza with this key, which is superseded.
     fn forget(&mut self, subject: &str) {
         let old = self.places.remove(subject);
         if let Some((_, old)) = old.and_then(|place| self.stanzas.remove(&place)) {
@@ -105,14 +105,14 @@ impl Held {
     }
 }
 
-/// Whether the client itself or its own account is meant. It learns at once what becomes of these.
+/// Whether the stanza comes from the client itself or its own account. Those are never deferred.
 fn is_about(subject: &str, own: &Jid) -> bool {
     let from = subject.split('\n').next().unwrap_or_default();
     from == own.to_string() || from == own.bare.as_str()
 }
 
-/// Who sends the stanza, and what it is about; `None` if it has to go at once. A newer one about the
-/// same takes its place.
+/// The deduplication key of a stanza: its sender and topic. A newer stanza with the same key
+/// replaces it. `None` if it must be sent immediately.
 fn subject_of(stanza: &StanzaText) -> Option<Arc<str>> {
     let text = stanza.as_str();
     if text.starts_with("<iq") || text.contains("<body") {
@@ -134,9 +134,9 @@ fn from(stanza: &Element) -> &str {
 
 fn presence(stanza: &Element) -> Option<String> {
     if !matches!(stanza.attr("type"), None | Some("unavailable")) {
-        return None; // a request, or an error
+        return None; // a subscription stanza, or an error
     }
-    // What a room says of the client itself.
+    // MUC self-presence, or the room's destruction.
     let is_own = |one: &Element| one.name() == "destroy" || one.attr("code") == Some("110");
     let room = stanza.child("x", ns::MUC_USER);
     let is_own = room.is_some_and(|x| x.children().any(is_own));
@@ -166,7 +166,8 @@ fn message(stanza: &Element) -> Option<String> {
     is_passing.then(|| format!("{}\nstate", from(stanza)))
 }
 
-/// An event of an account (XEP-0163). Those of a service are what somebody has asked for.
+/// The key of a PEP event (XEP-0163). Events from a PubSub service were explicitly subscribed to,
+/// so they are not deferred.
 fn personal_event(from: &str, event: &Element) -> Option<String> {
     let news = event.children().next()?;
     if !from.contains('@') || news.name() == "subscription" {

@@ -1,6 +1,6 @@
-//! The clients that are connected to this node and have a session, or are about to get one.
+//! Registry of the clients on this node that have a session or are about to get one.
 //!
-//! The state knows sessions; this is the way from a session to its connection.
+//! Sessions are part of the replicated state. This registry maps a session to its local connection.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
@@ -18,35 +18,34 @@ use crate::state::sessions::{Activity, Session};
 
 #[derive(Debug)]
 pub struct Client {
-    /// The number of the connection: this node gives it only once.
+    /// The stream id, which this node never reuses.
     pub stream: u64,
     pub outbox: Outbox,
     /// Full JID and serial.
     pub session: OnceLock<(Jid, u64)>,
-    /// The session as it was when the cluster has ended it.
+    /// The session's final state, once the cluster has ended it.
     pub ended: OnceLock<Arc<Session>>,
-    /// Whether this node tells the client what happens in the log. Only the task that follows the log
-    /// changes this, so a session that moves is told everything once.
+    /// Whether this node delivers log events to the client. Only the dispatcher changes this, so a
+    /// session that moves receives each event exactly once.
     pub is_here: AtomicBool,
-    /// Where its session has gone, and what that node has to know.
+    /// The node that the session has moved to, and the state to hand over.
     pub departure: OnceLock<Box<Departure>>,
-    /// Whether the client begins anew with another session.
+    /// Whether a new session has replaced this one.
     pub is_replaced: AtomicBool,
-    /// Whether the client has asked for the roster, and is told what changes in it.
+    /// Whether the client has requested the roster, and so receives roster pushes.
     pub has_roster: AtomicBool,
-    /// The same for the block list.
+    /// Whether the client has requested the blocklist, and so receives its pushes.
     pub has_blocks: AtomicBool,
-    /// The first payload that was not there yet when the client last saw its bookmarks as one list,
-    /// or 0.
+    /// The next payload id at the time the client last read its bookmarks as a single list, or 0.
     pub seen_bookmarks: AtomicU64,
-    /// When the client last sent something, by the monotonic clock: a step of the wall clock must drop
-    /// nobody.
+    /// When the client last sent something. Uses the monotonic clock, so that a wall clock jump
+    /// disconnects nobody.
     active: AtomicI64,
-    /// How many messages from the archive it has confirmed.
+    /// How many archived messages the client has acknowledged.
     confirmed: AtomicU64,
-    /// Up to when the state knows that.
+    /// The value of `last_active` that was last reported to the cluster.
     told: AtomicI64,
-    /// How many confirmed messages it knows of.
+    /// The value of `confirmed` that was last reported to the cluster.
     told_confirmed: AtomicU64,
 }
 
@@ -71,7 +70,7 @@ impl Client {
         }
     }
 
-    /// Whether it has this session, or is about to get it from another node.
+    /// Whether the client has this session, or is about to take it over from another node.
     pub fn has(&self, session: &Session) -> bool {
         let own = self.session.get();
         own.is_some_and(|(_, serial)| *serial == session.serial)
@@ -81,12 +80,12 @@ impl Client {
         self.active.store(clock::monotonic(), Ordering::Relaxed);
     }
 
-    /// How many milliseconds the client has been silent.
+    /// Milliseconds since the client last sent something.
     pub fn silent(&self) -> i64 {
         clock::monotonic() - self.active.load(Ordering::Relaxed)
     }
 
-    /// The client has received so many more messages from the archive.
+    /// Records that the client has acknowledged this many more archived messages.
     pub fn confirm(&self, messages: u64) {
         self.confirmed.fetch_add(messages, Ordering::Relaxed);
     }
@@ -95,7 +94,7 @@ impl Client {
         self.confirmed.load(Ordering::Relaxed)
     }
 
-    /// What the client has done, if the state has to be told.
+    /// The client's activity, if it has changed since the last report.
     pub fn news(&self) -> Option<Activity> {
         let (active, confirmed) = (self.active.load(Ordering::Relaxed), self.confirmed());
         let is_active = self.told.swap(active, Ordering::Relaxed) < active;
@@ -113,7 +112,7 @@ impl Client {
 #[derive(Debug)]
 pub struct Clients {
     next: AtomicU64,
-    /// Tells that the last one has gone.
+    /// Notified when the last client is removed.
     emptied: Notify,
     table: Mutex<Table>,
 }
@@ -121,19 +120,19 @@ pub struct Clients {
 #[derive(Debug, Default)]
 struct Table {
     by_stream: HashMap<u64, Arc<Client>>,
-    /// How many there are, with those whose sessions are on their way to other nodes.
+    /// The number of clients, including those whose sessions are being handed over to other nodes.
     count: usize,
     moved: Forwarding,
 }
 
-/// A client that is listed until this is dropped.
+/// A client that stays registered until this guard is dropped.
 #[derive(Debug)]
 pub struct Listed {
     client: Arc<Client>,
     clients: Arc<Clients>,
 }
 
-/// A client with a session. The answer to its request waits in the channel.
+/// A client with a bound session. The response to its bind request is queued in the channel.
 #[derive(Debug)]
 pub struct Bound {
     pub client: Listed,
@@ -142,7 +141,7 @@ pub struct Bound {
 }
 
 impl Default for Clients {
-    /// Numbers begin with the time: those of an earlier process of this node do not come again.
+    /// Stream ids are seeded from the clock, so that they do not repeat after a restart.
     fn default() -> Self {
         let now = u64::try_from(Timestamp::now().millis()).unwrap_or_default();
         Self {
@@ -154,14 +153,15 @@ impl Default for Clients {
 }
 
 impl Clients {
-    /// Lists a new client. This comes before its session, so that no event about the session finds
-    /// nobody.
+    /// Registers a new client. This precedes opening its session, so that every event about the
+    /// session finds the client.
     pub fn add(self: &Arc<Self>) -> Listed {
         let stream = self.next.fetch_add(1, Ordering::Relaxed) + 1;
         self.list(&mut self.lock(), Client::new(stream))
     }
 
-    /// Lists the client of a session that comes from another node. `None` if it is listed already.
+    /// Registers the client of a session that is moving here from another node. `None` if it is
+    /// already registered.
     pub fn add_moving(self: &Arc<Self>, session: &Session) -> Option<Listed> {
         let mut table = self.lock();
         if table.by_stream.contains_key(&session.stream) {
@@ -186,14 +186,14 @@ impl Clients {
         }
     }
 
-    /// Another node has the session of this client from now on.
+    /// Records that this client's session has moved to another node.
     pub fn move_away(&self, stream: u64, node: Uuid) {
         let mut table = self.lock();
         table.by_stream.remove(&stream);
         table.moved.note(stream, node);
     }
 
-    /// The node to which the session with this stream has gone.
+    /// The node to which the session with this stream id has moved.
     pub fn moved_to(&self, stream: u64) -> Option<Uuid> {
         self.lock().moved.get(stream)
     }
@@ -210,7 +210,7 @@ impl Clients {
         self.lock().by_stream.values().cloned().collect()
     }
 
-    /// Waits until there are none.
+    /// Waits until no clients remain.
     pub async fn gone(&self) {
         loop {
             let emptied = self.emptied.notified();
@@ -227,7 +227,7 @@ impl Clients {
         }
     }
 
-    /// The table is whole at every step, so a thread that died with the lock has not broken it.
+    /// Ignores poisoning, because the table is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -245,7 +245,7 @@ impl Drop for Listed {
     fn drop(&mut self) {
         let mut table = self.clients.lock();
         let stream = self.client.stream;
-        // The session may have gone, and come back already.
+        // The session may have moved away and back already.
         let listed = table.by_stream.get(&stream);
         if listed.is_some_and(|listed| Arc::ptr_eq(listed, &self.client)) {
             table.by_stream.remove(&stream);

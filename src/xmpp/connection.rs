@@ -1,4 +1,4 @@
-//! A connection whose client has logged in, with all that is counted and bounded for it.
+//! An authenticated client connection, with its admission permit and metrics guard.
 
 use std::net::IpAddr;
 
@@ -14,7 +14,7 @@ pub struct Connection {
     pub _counted: Counted,
 }
 
-/// A connection over which a client goes on with an older session (XEP-0198 §5).
+/// A connection on which a client resumes an earlier session (XEP-0198 §5).
 pub struct Resumption {
     pub connection: Connection,
     /// How many stanzas the client has received in that session.

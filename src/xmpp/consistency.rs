@@ -1,7 +1,8 @@
-//! Which stanzas wait until this node has all that other nodes have acknowledged (D5).
+//! Read barriers: which stanzas wait until this node has applied every write that the cluster has
+//! acknowledged.
 //!
-//! Handlers read the state of this node, which may be a moment behind. So a stanza waits before any
-//! of them sees it, unless this file says why it need not.
+//! Handlers read the local state, which may be slightly stale. So every stanza passes a read
+//! barrier before its handler runs, unless this file exempts it.
 
 use super::messages::{is_chat_state, is_logged};
 use super::session::Session;
@@ -12,8 +13,8 @@ use crate::base::jid::Jid;
 use crate::state::blocks::StanzaKind;
 
 impl Session {
-    /// Brings the state of this node up to date, if the stanza needs that. Stanzas that came together
-    /// share one question to the leader.
+    /// Brings the local state up to date if the stanza requires it. Stanzas that arrived together
+    /// share one round trip to the leader.
     pub async fn read_barrier(
         &self,
         is_caught_up: &mut bool,
@@ -28,7 +29,8 @@ impl Session {
     }
 
     fn fits_any_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {
-        // An answer: this node had what the other one knew before it passed the question on.
+        // A response: this node caught up with the requester's node before it forwarded the
+        // request.
         if matches!(stanza.attr("type"), Some("result" | "error")) {
             return true;
         }
@@ -36,16 +38,16 @@ impl Session {
         let is_server = |to: &Jid| to.bare.as_str() == self.service().domain().as_str();
         match stanza.name() {
             "message" => to.is_some_and(|to| self.is_plain_message(stanza, to)),
-            // It tests the connection alone.
+            // A ping only tests the connection.
             "iq" if stanza.child("ping", ns::PING).is_some() => to.is_none_or(is_server),
-            // The log decides about these two.
+            // Publications and broadcast presence are validated when they are applied from the log.
             "iq" => is_publication(stanza) && to.is_none_or(is_own),
             _ => to.is_none(),
         }
     }
 
-    /// The log decides about what people say, and chat states may be lost. But neither is refused or
-    /// dropped for what only an old state says.
+    /// Messages are validated when they are applied from the log, and chat states may be lost. But
+    /// neither may be rejected or dropped on the basis of stale state.
     fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
         let state = self.service().local();
         if to.domain() != self.service().domain().as_str() {

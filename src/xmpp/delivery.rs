@@ -1,4 +1,4 @@
-//! Messages from the log on their way to the clients of this node.
+//! Delivers committed messages to the clients on this node.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,14 +16,14 @@ use crate::state::messages::{Archived, Message, Sent};
 use crate::state::sessions::Session;
 use crate::state::{Refusal, State};
 
-/// Names a message in an archive (XEP-0359).
+/// The `<stanza-id/>` of an archived message (XEP-0359).
 fn stanza_id(id: String, by: &BareJid) -> Element {
     Element::new("stanza-id", ns::STANZA_ID)
         .with_attr("by", by.to_string())
         .with_attr("id", id)
 }
 
-/// The id of a message in the archive of one of its users, if it is there.
+/// The message's id in the archive of the user `by`. `None` for a transient message.
 fn own_id(ids: &ArchiveIds, id: u64, message: &Message, by: &BareJid) -> Option<Element> {
     (!message.handling.is_transient).then(|| stanza_id(ids.of(id), by))
 }
@@ -33,13 +33,13 @@ fn text(message: &Message, more: &[Element]) -> StanzaText {
     StanzaText::archived(&message.stanza, &from, Some(&to), more)
 }
 
-/// A message as clients of this user get it when it comes.
+/// A message as it is delivered live to this user's clients.
 fn live(sent: &Sent, ids: &ArchiveIds, user: &BareJid) -> StanzaText {
     let id = own_id(ids, sent.id, &sent.message, user);
     text(&sent.message, id.as_slice())
 }
 
-/// A message that has waited for the client (XEP-0160).
+/// An offline message, with its `<delay/>` (XEP-0160).
 pub fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
     let message = &archived.message;
     let delay = Element::new("delay", ns::DELAY)
@@ -50,14 +50,14 @@ pub fn delayed(id: u64, archived: &Archived, ids: &ArchiveIds) -> StanzaText {
     text(message, &more)
 }
 
-/// A message to a room, without the address of the occupant who gets it.
+/// A room message, without the `to` of the receiving occupant.
 pub fn room_message(from: &Jid, stanza: &str, id: Option<String>, more: &[Element]) -> StanzaText {
     let id = id.map(|id| stanza_id(id, &from.bare));
     let all: Vec<Element> = id.into_iter().chain(more.iter().cloned()).collect();
     StanzaText::archived(stanza, &from.to_string(), None, &all)
 }
 
-/// A message that was sent to a room before the client entered, and the id of who has sent it.
+/// A message from a room's history. `by` is the sender's occupant id.
 pub fn said(id: String, archived: &Archived, by: Option<Element>) -> StanzaText {
     let message = &archived.message;
     let delay = Element::new("delay", ns::DELAY)
@@ -69,19 +69,19 @@ pub fn said(id: String, archived: &Archived, by: Option<Element>) -> StanzaText 
 }
 
 impl Server {
-    /// The client of a session, if this node tells it what happens. The state may be ahead of what is
-    /// told, and have the session at another node already.
+    /// The client of a session, if this node delivers events to it. The state may be ahead of the
+    /// dispatcher and already show the session on another node.
     pub fn client_here(&self, session: &Session) -> Option<Arc<Client>> {
         let client = self.clients.get(session.stream)?;
         let is_it = match client.session.get() {
             Some((_, serial)) => *serial == session.serial,
-            // It is new: the number of its stream is enough.
+            // The client is still binding, so the stream id and the node identify it.
             None => session.node == self.service.parts.node,
         };
         (is_it && client.is_here.load(Ordering::Relaxed)).then_some(client)
     }
 
-    /// Gives a copy of a message to those of a user's clients that are here.
+    /// Sends a carbon to those of the sessions that are on this node.
     fn give_copy(&self, sessions: &[Arc<Session>], copied: impl FnOnce() -> Option<Outgoing>) {
         let here = sessions.iter().filter_map(|one| self.client_here(one));
         let here: Vec<_> = here.collect();
@@ -90,7 +90,7 @@ impl Server {
         }
     }
 
-    /// Gives a message to its recipients on this node, and copies to other clients of the two
+    /// Delivers a message to its recipients on this node, and carbons to the other clients of both
     /// users.
     pub fn deliver_message(&self, state: &State, sent: &Sent) {
         let message = &sent.message;
@@ -122,14 +122,14 @@ impl Server {
         });
     }
 
-    /// Gives a client what has waited for it.
+    /// Delivers offline messages to a client.
     pub fn deliver_waited(&self, session: &Session, messages: &[u64]) {
         if let Some(client) = self.client_here(session) {
             client.outbox.push_waited(messages.to_vec());
         }
     }
 
-    /// Tells a client that its message was not delivered (RFC 6121 §8.5).
+    /// Bounces an undeliverable message to its sender (RFC 6121 §8.5).
     pub fn return_message(&self, session: &Session, message: &Message, refusal: &Refusal) {
         let Some(client) = self.client_here(session) else {
             return;

@@ -1,7 +1,7 @@
-//! Directed presence (RFC 6121 §4.6): a client shows itself to somebody who is no contact.
+//! Directed presence (RFC 6121 §4.6): presence sent to an entity that has no subscription.
 //!
-//! The node of the recipient remembers that. So it can say that the sender has gone even if the
-//! sender's node is dead.
+//! The recipient's node tracks it, so it can send unavailable presence even if the sender's node
+//! has failed.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,16 +9,15 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::clients::Clients;
 use crate::base::jid::Jid;
 
-/// To how many clients of one node a client can show itself.
+/// The maximum number of recipients on one node for one sender.
 const RECIPIENTS: usize = 1000;
 
-/// The clients of this node to whom others have shown themselves: streams by full JID of the
-/// sender.
+/// The local clients that have received directed presence: stream ids by the sender's full JID.
 #[derive(Debug, Default)]
 pub struct Directed(Mutex<HashMap<Jid, BTreeSet<u64>>>);
 
 impl Directed {
-    /// Remembers a recipient; whether there is room.
+    /// Records a recipient. Returns false if the sender has reached the limit.
     pub fn add(&self, sender: &Jid, stream: u64, clients: &Clients) -> bool {
         let mut all = self.lock();
         let recipients = all.entry(sender.clone()).or_default();
@@ -42,7 +41,8 @@ impl Directed {
         }
     }
 
-    /// Forgets a recipient who goes on at another node. The result is who has shown himself to it.
+    /// Removes a recipient whose session moves to another node. Returns the senders of its directed
+    /// presence.
     pub fn leave(&self, stream: u64) -> Vec<Jid> {
         let mut shown = Vec::new();
         self.lock().retain(|sender, recipients| {
@@ -70,12 +70,12 @@ impl Directed {
         taken
     }
 
-    /// Forgets a sender who has gone. The result is who has to know.
+    /// Removes a sender that went offline. Returns the recipients to notify.
     pub fn take(&self, sender: &Jid) -> BTreeSet<u64> {
         self.lock().remove(sender).unwrap_or_default()
     }
 
-    /// The map is whole at every step, so a thread that died with the lock has not broken it.
+    /// Ignores poisoning, because the map is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, HashMap<Jid, BTreeSet<u64>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

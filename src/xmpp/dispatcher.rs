@@ -1,6 +1,7 @@
-//! Tells the clients of this node what happened, in the order of the log.
+//! Dispatches state machine events to the clients on this node, in log order.
 //!
-//! It never waits for a client: while it waits, the node applies nothing.
+//! It never waits for a client, because the node cannot apply entries while the dispatcher is
+//! blocked.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,7 +17,7 @@ use crate::actions::{Update, Updates};
 use crate::state::sessions::{EndReason, Session};
 use crate::state::{Event, State};
 
-/// Follows the log until the node stops.
+/// Dispatches events until the node stops.
 pub async fn run(server: Arc<Server>, mut updates: Updates) {
     let state = server.service.local();
     server
@@ -37,7 +38,7 @@ pub async fn run(server: Arc<Server>, mut updates: Updates) {
                 before = state;
             }
             Update::Replaced(state) => {
-                tracing::warn!("this node got a snapshot: its XMPP clients have to connect anew");
+                tracing::warn!("this node installed a snapshot, so its XMPP clients must reconnect");
                 let error = StreamError::new(StreamCondition::Reset);
                 server
                     .clients
@@ -154,7 +155,7 @@ impl Server {
         let Some(client) = self.client_here(session) else {
             return;
         };
-        let _ = client.ended.set(Arc::clone(session)); // it ends once
+        let _ = client.ended.set(Arc::clone(session)); // a session ends only once
         client.outbox.end(match reason {
             EndReason::NotAuthorized => StreamCondition::NotAuthorized,
             EndReason::Conflict => StreamCondition::Conflict,
@@ -162,7 +163,7 @@ impl Server {
         });
     }
 
-    /// A text of the server for its clients.
+    /// A headline message from the server to its clients.
     pub fn announcement(&self, subject: Option<&str>, text: &str) -> Outgoing {
         let subject = subject.map(|text| Element::new("subject", ns::CLIENT).with_text(text));
         let message = Element::new("message", ns::CLIENT)
@@ -173,7 +174,7 @@ impl Server {
         Outgoing::new(Arc::new(StanzaText::new(message)))
     }
 
-    /// Sends a text to every session, available or not.
+    /// Sends an announcement to every session, available or not.
     fn broadcast(&self, subject: Option<&str>, text: &str) {
         let outgoing = self.announcement(subject, text);
         let all = self.clients.all().into_iter();

@@ -1,5 +1,5 @@
-//! What a client gets together with its login (XEP-0388): the session that it had, or a new one
-//! (XEP-0386), and a token for the next time (XEP-0484). So it can talk after one round trip.
+//! Inline features of SASL2 (XEP-0388): stream resumption, Bind 2 (XEP-0386) and FAST tokens
+//! (XEP-0484). They give a client a usable session after one round trip.
 
 use data_encoding::BASE32_NOPAD;
 
@@ -22,22 +22,22 @@ use crate::base::secrets::ScramHash;
 use crate::state::Refusal;
 use crate::state::devices::DeviceLogin;
 
-/// How a client goes on that has logged in.
+/// What follows a successful authentication.
 pub enum Entry {
-    /// It opens a new stream.
+    /// The client restarts the stream.
     Restarts(Localpart),
-    /// It binds a resource on the same one.
+    /// The client binds a resource on the same stream.
     GoesOn(Localpart),
-    /// It has its session.
+    /// The client already has its session.
     Begins(Start),
 }
 
-/// A client may be refused after all.
+/// Authentication can still fail while the inline requests are processed.
 pub type Entered = Result<Entry, SaslFailure>;
 
 impl Negotiation<'_> {
-    /// Does what the client has asked for, and tells it that it has logged in. `success` has the last
-    /// word of the mechanism.
+    /// Executes the inline requests and sends the SASL2 success. `success` contains the mechanism's
+    /// final data.
     pub(super) async fn begin(
         &mut self,
         user: Localpart,
@@ -65,7 +65,7 @@ impl Negotiation<'_> {
         if let Some(bind) = request.bind {
             return self.begin_session(user, success, bind, device).await;
         }
-        // The session that follows says which device it is.
+        // Kept, so that the session that is bound next is associated with the device.
         self.device = device.clone().map(|login| DeviceLogin {
             shown: None,
             given: None,
@@ -96,7 +96,7 @@ impl Negotiation<'_> {
         };
         let bare = BareJid::new(Some(&user), service.domain());
         let jid = Jid::new(bare, Some(resource));
-        // Whoever begins anew has left the earlier session.
+        // A device that binds a new session has abandoned its earlier one.
         let earlier = own.and_then(|id| service.session_of_device(&user, id));
         if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
             service.replace_session(&earlier).await;
@@ -126,8 +126,8 @@ impl Negotiation<'_> {
         ))))
     }
 
-    /// What came of the wishes for the session, and where the archive ends: what comes later, the
-    /// client hears of at once.
+    /// The `<bound/>` element: the results of the inline session features, and the archive's
+    /// metadata. Later messages are delivered live.
     async fn bound(
         &self,
         user: &Localpart,
@@ -149,8 +149,8 @@ impl Negotiation<'_> {
             .with_children(enabled)
     }
 
-    /// The name of the program, and a text that is always the same for the device but does not tell
-    /// its id.
+    /// The resource: the client's tag, followed by an id that is stable for the device but does not
+    /// reveal the device id.
     fn resource(
         &self,
         user: &Localpart,
@@ -172,7 +172,7 @@ impl Negotiation<'_> {
         Resource::parse(&text).ok()
     }
 
-    /// Adds a new token to what the log learns of the device.
+    /// Issues a new FAST token and adds it to the device login that will be replicated.
     fn new_token(&self, user: &Localpart, request: &mut Request) -> Option<KnownToken> {
         let login = request.device.as_mut()?;
         let service = &self.server.service;
@@ -211,7 +211,7 @@ fn token_element((token, text): &KnownToken) -> Element {
         .with_attr("token", text.expose())
 }
 
-/// An account may have been locked or deleted, and a token ended, since they were looked up.
+/// An account may have been locked or deleted, or a token revoked, since it was looked up.
 fn refused(error: &ServiceError) -> SaslFailure {
     match error {
         ServiceError::Refused(Refusal::UserLocked(_)) => SaslFailure::AccountDisabled,

@@ -1,4 +1,4 @@
-//! Starts the server for XMPP clients, and stops it.
+//! Binds the XMPP ports, and starts and stops the XMPP server.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
@@ -19,17 +19,17 @@ use crate::config::{self, Config};
 use crate::http::{self, HttpService};
 use crate::telemetry::metrics::xmpp::Way;
 
-/// How long clients may take to hear that the node stops,
+/// How long shutdown waits for client streams to close.
 const CLOSING: Duration = Duration::from_secs(3);
-/// and how much longer other nodes may take for sessions that can go on there.
+/// How much longer shutdown waits for other nodes to take over resumable sessions.
 const MOVING: Duration = Duration::from_secs(5);
 
-/// An address that was asked for cannot be listened on.
+/// An explicitly configured address cannot be bound.
 #[derive(Debug, thiserror::Error)]
-#[error("no XMPP clients can come: {0}")]
+#[error("cannot listen for XMPP clients: {0}")]
 pub struct ListenError(io::Error);
 
-/// Why clients cannot be served.
+/// Why the XMPP server cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum XmppError {
     #[error(transparent)]
@@ -46,10 +46,10 @@ pub struct Listeners {
 }
 
 impl Listeners {
-    /// Binds the ports. A default port that is taken is left out.
+    /// Binds the ports. A default port that is in use is skipped with a warning.
     ///
     /// # Errors
-    /// An address that was asked for cannot be used.
+    /// An explicitly configured address cannot be bound.
     pub fn bind(config: &Config) -> Result<Self, ListenError> {
         let (xmpp, files) = (&config.xmpp, &config.files);
         if !xmpp.enabled {
@@ -61,7 +61,7 @@ impl Listeners {
         ];
         let mut clients = Vec::new();
         for (asked, default, way) in ports {
-            let listener = bind(asked, default, "have XMPP clients there")?;
+            let listener = bind(asked, default, "serve XMPP clients")?;
             clients.extend(listener.map(|listener| (listener, way)));
         }
         let files = bind(
@@ -88,15 +88,15 @@ fn bind(
     }
 }
 
-/// The running server for XMPP clients.
+/// The running XMPP server.
 pub struct Xmpp {
     server: Arc<Server>,
     files: Option<http::Server>,
     _threads: Threads,
 }
 
-/// Threads for clients. They end without being waited for: tokio forbids that to those who run on
-/// another runtime, as the rest of the node does.
+/// The runtime that serves clients. It is shut down in the background, because tokio forbids
+/// blocking on that from within another runtime, which is where the rest of the node runs.
 struct Threads {
     handle: Handle,
     runtime: Option<Runtime>,
@@ -125,7 +125,7 @@ impl Drop for Threads {
 }
 
 impl Xmpp {
-    /// Serves clients on these ports. `updates` is what happens in the log.
+    /// Serves clients on these ports. `updates` delivers the events of applied log entries.
     ///
     /// # Errors
     /// The certificate cannot be used, or no thread can be started.
@@ -167,12 +167,12 @@ impl Xmpp {
         })
     }
 
-    /// What serves XMPP over WebSocket on the port of the API.
+    /// The HTTP service for XMPP over WebSocket, on the API port.
     pub fn over_http(&self) -> Arc<dyn HttpService> {
         Arc::new(OverHttp(Arc::clone(&self.server)))
     }
 
-    /// Tells all clients that the node stops, and ends. Sessions that can be resumed go to other nodes.
+    /// Closes all client streams and stops. Resumable sessions are handed over to other nodes.
     pub async fn stop(self) {
         self.server.set_stopping();
         for client in self.server.clients.all() {
@@ -191,9 +191,9 @@ impl Xmpp {
         let gone = async { tokio::join!(clients.gone(), admission.strangers_gone()) };
         let (gone, ()) = tokio::join!(timeout(time, gone), files);
         if gone.is_err() {
-            // Those that are left do not read, or no node has taken them.
+            // The remaining clients are not reading, or no node has taken them over.
             let left = clients.len();
-            tracing::warn!(left, "some XMPP clients lose their sessions");
+            tracing::warn!(left, "shutdown timed out: some XMPP clients lose their sessions");
         }
         let _ = timeout(CLOSING, upkeep::tell(&self.server, self.server.last_news())).await;
     }
@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn only_a_port_that_was_asked_for_has_to_be_free() {
-        // If this fails, another program has the port, which is as good.
+        // If this fails, another process holds the port, which serves the test equally well.
         let _taken = TcpListener::bind(config::Xmpp::LISTEN);
         let mut config = Config::default();
         config.xmpp.tls_listen = Some("127.0.0.1:0".parse().unwrap());

@@ -1,7 +1,7 @@
-//! Messages that clients send (RFC 6121 §5).
+//! Handles messages from clients (RFC 6121 §5).
 //!
-//! What people send each other goes through the log, so that it is on disk at a majority before it
-//! counts as accepted. Chat states go straight to the recipient's node, and may be lost.
+//! Messages with content go through the Raft log, so they are on disk on a quorum before they count
+//! as accepted. Chat states are sent straight to the recipient's node and may be lost.
 
 use super::blocking::check_recipient;
 use super::carbons::{Direction, copy};
@@ -13,16 +13,16 @@ use crate::base::jid::Jid;
 use crate::state::messages::{Handling, NewMessage};
 use crate::state::sessions::{copied, permitted, recipients};
 
-/// What becomes of a message.
+/// How a message is handled.
 pub enum Fate {
-    /// It goes through the log.
+    /// It must be proposed to the log.
     Logged(NewMessage),
-    /// It is done with; what the client is answered, if anything.
+    /// It has been handled. Holds the response to the client, if any.
     Done(Option<Element>),
 }
 
 impl Session {
-    /// Takes the message that is the `number`th stanza of the session.
+    /// Handles a message, which is the `number`th stanza of the session.
     pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> Fate {
         let to = match to {
             Some(to) => to,
@@ -53,7 +53,7 @@ impl Session {
         self.send_directly(&stanza, to)
     }
 
-    /// Turns a message that no log entry can afford into an error for its sender.
+    /// Turns a message that exceeds the budget of a log entry into an error for its sender.
     pub fn within_budget(&self, fate: Fate) -> Fate {
         let Fate::Logged(message) = &fate else {
             return fate;
@@ -67,7 +67,7 @@ impl Session {
         Fate::Done(stanza.and_then(|stanza| StanzaError::from(error).answer(&stanza)))
     }
 
-    /// Sends a message to those who are there now.
+    /// Sends a message to the recipient's current sessions, bypassing the log.
     fn send_directly(&self, stanza: &Element, addressee: Jid) -> Fate {
         let (state, to) = (self.service().local(), &addressee);
         let user = to.node().unwrap_or_default();
@@ -82,7 +82,8 @@ impl Session {
             permitted(&filter, found, copied)
         });
         let Some((found, copied)) = targets else {
-            // Who is away misses nothing. But whoever waits for an answer must get one.
+            // These messages can be dropped if the recipient is offline, but a `groupchat` message
+            // must be bounced.
             return match kind {
                 "groupchat" => refuse(stanza, StanzaCondition::ServiceUnavailable),
                 _ => Fate::Done(None),
@@ -112,7 +113,7 @@ fn refuse(stanza: &Element, condition: StanzaCondition) -> Fate {
     Fate::Done(StanzaError::new(condition).answer(stanza))
 }
 
-/// Takes away what only a server may say. A client can say that it sends something late.
+/// Removes elements that only the server may add. A client may add a `<delay/>` in its own name.
 pub fn remove_forged(stanza: &mut Element, sender: &Jid) {
     let domain = sender.domain();
     let is_of_server = |by: Option<&str>| {
@@ -143,7 +144,7 @@ pub fn is_logged(stanza: &Element) -> bool {
     has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || is_worth_storing(stanza)
 }
 
-/// Whether a message to a user is stored, and waits while the user is offline.
+/// Whether a message to a user is stored, and queued while the user is offline.
 fn has_to_be_stored(stanza: &Element) -> bool {
     let kind = stanza.attr("type").unwrap_or("normal");
     let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
@@ -167,7 +168,7 @@ fn is_message_event(stanza: &Element) -> bool {
             .all(|child| is_event(child) || accompanies_chat_state(child))
 }
 
-/// Whether the message has no more than a chat state, such as "is typing".
+/// Whether the message contains only a chat state, such as "composing".
 pub fn is_chat_state(stanza: &Element) -> bool {
     stanza.children().all(accompanies_chat_state)
 }
@@ -181,8 +182,8 @@ fn accompanies_chat_state(child: &Element) -> bool {
     }
 }
 
-/// Whether the message is part of a conversation. Some clients send what belongs to one without a
-/// type (XEP-0280 §6.1).
+/// Whether the message is part of a conversation. Some clients send receipts, markers and the like
+/// without a type (XEP-0280 §6.1).
 fn is_of_conversation(stanza: &Element) -> bool {
     let belongs = |child: &Element| {
         let namespace = child.namespace();

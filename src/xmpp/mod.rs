@@ -1,32 +1,32 @@
-//! XMPP for clients: streams, login and stanzas (RFC 6120, RFC 6121, RFC 7395).
+//! The XMPP client-to-server protocol: streams, authentication and stanzas (RFC 6120, RFC 6121, RFC
+//! 7395).
 //!
 //! ```text
 //! connection   listeners, accept, admission, proxy_protocol, tls, certificate, websocket
-//!              wire ─▶ channel: bytes become elements (stream); pace
+//!              wire ─▶ channel: parses bytes into elements; pace: rate limits
 //! login        negotiation: authentication (login), binding, inline
 //! session      session, sending, progress, clients, connection, upkeep; stream_management, resumption,
 //!              handover; client_state
-//!              stanzas: each stanza goes to what answers its kind; consistency: with the newest state
+//!              stanzas: dispatch by stanza type; consistency: reads of up-to-date state
 //! delivery     messages ─▶ submission ─▶ the log ─▶ dispatcher ─▶ delivery, carbons ─▶ outbox ─▶ backlog
 //!              retraction: tombstones for retracted messages
-//!              routing: what goes from client to client without the log
-//! presence     presence, directed; rosters, blocking (with privacy lists): what follows when a list changes
-//! requests     iq, with a file for each subject; forms, pages, caps
-//! files        what clients send to each other by an address, over HTTPS
-//! rooms        rooms, with requests, messages and presence of their own
+//!              routing: client-to-client stanzas that bypass the Raft log
+//! presence     presence, directed; rosters, blocking (with privacy lists): pushes when a list changes
+//! requests     iq, with one file per protocol; forms, pages, caps
+//! files        HTTP file upload (XEP-0363)
+//! rooms        multi-user chat (XEP-0045), with its own IQs, messages and presence
 //! ```
 //!
-//! [`stream`] and `login` are pure: bytes and questions go in, bytes and answers come out. The rest
-//! holds the connections, on threads of its own, so that a burst to thousands of clients does not
-//! delay the log.
+//! [`stream`] and `login` are sans-I/O state machines. The other modules own the connections and
+//! run on dedicated threads, so that a burst to thousands of clients does not delay the Raft log.
 //!
-//! # Add a request
+//! # Adding an IQ handler
 //!
 //! 1. `stream/ns.rs`: its namespace.
-//! 2. `iq/<subject>.rs`: a method of `Request`. It calls an action, and returns what stands in the result.
+//! 2. `iq/<subject>.rs`: a method of `Request`. It calls the service and returns the result's payload.
 //! 3. `iq/mod.rs`: a line in `dispatch`.
-//! 4. `caps.rs` or `iq/disco.rs`: the feature, if clients have to find it.
-//! 5. `cluster-tests/clients`: a client that asks for it.
+//! 4. `caps.rs` or `iq/disco.rs`: the feature, if clients must discover it.
+//! 5. `cluster-tests/clients`: a test with a client that sends the request.
 
 mod accept;
 mod admission;

@@ -1,7 +1,7 @@
-//! From a new connection to a session (RFC 6120 §4 to §7): one step after the other, none left out.
+//! Stream negotiation (RFC 6120 §4 to §7): TLS, authentication and resource binding, strictly in
+//! that order.
 //!
-//! All of it has limits of time and size, and its memory is given back when the client has its
-//! session.
+//! Every step has time and size limits, and its memory is freed once the client has a session.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -26,17 +26,17 @@ use crate::base::ids;
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::devices::DeviceLogin;
 
-/// Each from the beginning of the connection.
+/// Like the other timeouts here, measured from when the connection was accepted.
 const TLS_TIME: Duration = Duration::from_secs(10);
 pub(super) const LOGIN_TIME: Duration = Duration::from_secs(30);
 pub(super) const BIND_TIME: Duration = Duration::from_secs(60);
-/// How long somebody may take who fills in the form for a new account.
+/// The timeout for a client that is filling in the in-band registration form.
 const REGISTRATION_TIME: Duration = Duration::from_secs(300);
 
-/// The session that a client has got.
+/// The session that the negotiation has produced.
 pub enum Start {
     New(Localpart, Bound, Box<Progress>),
-    /// One that it had, and how many stanzas it has received there.
+    /// A resumed session, and how many of its stanzas the client has received.
     Resumed(Arc<Client>, u32),
 }
 
@@ -46,15 +46,15 @@ pub struct Negotiation<'c> {
     pub channel: &'c mut Channel,
     pub address: IpAddr,
     pub is_secure: bool,
-    /// What the client can sign of its TLS connection, if that ends here.
+    /// The channel bindings of the TLS connection, if TLS terminates at this node.
     pub bindings: Vec<ChannelBinding>,
     pub begun: Instant,
-    /// The device of the client, if it has named one and its session follows.
+    /// The client's device, if it has identified one and has yet to bind a resource.
     pub device: Option<DeviceLogin>,
 }
 
 impl Negotiation<'_> {
-    /// Has a client that begins without TLS switch to it.
+    /// Upgrades a plaintext connection with STARTTLS.
     pub async fn start_tls(&mut self) -> Result<(), Stop> {
         self.bindings = within(self.begun + TLS_TIME, async {
             self.open_stream(&before_tls()).await?;
@@ -71,7 +71,7 @@ impl Negotiation<'_> {
         Ok(())
     }
 
-    /// Begins with TLS.
+    /// Performs the handshake of a direct TLS connection.
     pub async fn accept_tls(&mut self) -> Result<(), Stop> {
         let tls = self.server.tls.for_direct();
         self.bindings = within(self.begun + TLS_TIME, self.channel.start_tls(&tls)).await?;
@@ -79,7 +79,7 @@ impl Negotiation<'_> {
         Ok(())
     }
 
-    /// Logs the client in, and gives it a session: a new one, or one that it had.
+    /// Authenticates the client, then binds a new session or resumes an existing one.
     pub async fn log_in(&mut self) -> Result<Start, Stop> {
         match within(self.begun + REGISTRATION_TIME, self.authenticate()).await? {
             Entry::Restarts(user) => {
@@ -115,20 +115,20 @@ impl Negotiation<'_> {
         .await
     }
 
-    /// Makes it possible to tell the client why its stream ends: no error comes before a header.
+    /// Sends our stream header if it is still missing, because a stream error cannot precede it.
     pub fn prepare_end(&mut self, why: &Stop) {
         if matches!(why, Stop::Error(_)) && !self.channel.is_open {
             self.put_header(None);
         }
     }
 
-    /// Answers the header of the client, and offers what it can do next.
+    /// Responds to the client's stream header and sends the stream features.
     async fn open_stream(&mut self, features: &Element) -> Result<(), Stop> {
         self.answer_header().await?;
         self.channel.send(features).await
     }
 
-    /// Answers the header of the client. What it can do next has to follow.
+    /// Responds to the client's stream header. The caller must send the stream features next.
     pub(super) async fn answer_header(&mut self) -> Result<ClientHeader, Stop> {
         let header = loop {
             match self.channel.receive().await? {
@@ -156,7 +156,7 @@ impl Negotiation<'_> {
         if header.to.as_ref() != Some(self.server.service.domain()) {
             return Err(StreamCondition::HostUnknown.into());
         }
-        // A node that has just started may be in contact already, and not know how long for.
+        // A node that has just started may be connected to the cluster without holding a lease yet.
         let service = &self.server.service;
         if !service.lease().is_valid() && service.read().await.is_err() {
             return Err(cut_off());
@@ -164,7 +164,7 @@ impl Negotiation<'_> {
         Ok(())
     }
 
-    /// The next element of a client that logs in, or that makes an account first.
+    /// The next element from an unauthenticated client, which is logging in or registering first.
     pub(super) async fn element_of_stranger(&mut self, registers: bool) -> Result<Element, Stop> {
         let time = if registers {
             REGISTRATION_TIME
@@ -174,7 +174,7 @@ impl Negotiation<'_> {
         within(self.begun + time, self.element()).await
     }
 
-    /// The next element. White space means nothing.
+    /// The next element, skipping whitespace keepalives.
     pub(super) async fn element(&mut self) -> Result<Element, Stop> {
         loop {
             match self.channel.receive().await? {
@@ -201,7 +201,7 @@ impl Negotiation<'_> {
     }
 }
 
-/// What a client can use on its stream, beside a session.
+/// The stream features after authentication, other than resource binding.
 pub(super) fn features(service: &Service) -> impl Iterator<Item = Element> + use<> {
     let management = Element::new("sm", ns::SM);
     let versions = Element::new("ver", ns::ROSTER_VERSIONS);
@@ -211,13 +211,13 @@ pub(super) fn features(service: &Service) -> impl Iterator<Item = Element> + use
         .chain(client_state::feature(&service.local()))
 }
 
-/// Sends a client to another node.
+/// The stream error of a node without quorum. It makes the client try another node.
 pub(super) fn cut_off() -> StreamError {
     let error = StreamError::new(StreamCondition::ResourceConstraint);
     error.with_text("this node has lost contact with its cluster")
 }
 
-/// Ends a step that has not come to its end in time.
+/// Fails a step with `connection-timeout` if it misses the deadline.
 pub(super) async fn within<T>(
     deadline: Instant,
     step: impl Future<Output = Result<T, Stop>>,

@@ -1,7 +1,7 @@
-//! What waits to be sent to one client.
+//! The bounded outgoing queue of one client.
 //!
-//! Whoever puts something in never waits. A client that does not read loses its session, not the
-//! memory of the server.
+//! Pushing never blocks. A client that does not read loses its session instead of exhausting the
+//! server's memory.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,30 +18,30 @@ use super::stream::{Element, StanzaText, StreamCondition, StreamError};
 use super::turns::Turns;
 use crate::telemetry::metrics;
 
-/// The most that may wait for one client.
+/// The limits of one client's queue.
 const STANZAS: usize = 1000;
 const BYTES: usize = 1 << 20;
-/// The most lists that wait,
+/// The maximum number of queued lists.
 const LISTS: usize = 100;
-/// and how many stanzas of one are written at a time.
+/// How many stanzas of a list are written at a time.
 const PART: usize = 100;
-/// After an event, further ones wait so long for each other,
+/// After PubSub events are sent, further ones are coalesced for this long.
 const EVENT_PAUSE: Duration = Duration::from_millis(20);
-/// or until they fill a record of TLS.
+/// Coalescing ends early once the events fill a TLS record.
 const EVENT_BYTES: usize = 16 << 10;
 
-/// A stanza for one client, written once for all that get it.
+/// An outgoing stanza, serialized once and shared by all its recipients.
 #[derive(Clone, Debug)]
 pub struct Outgoing {
     pub stanza: Arc<StanzaText>,
-    /// Whether the client is put in as its recipient.
+    /// Whether the client's full JID is inserted as `to`.
     pub is_addressed: bool,
-    /// Whether it is a message from the archive that the client has to confirm.
+    /// Whether it is an archived message that the client must acknowledge.
     pub is_archived: bool,
 }
 
 impl Outgoing {
-    /// A stanza that is sent as it is.
+    /// A stanza that is sent unchanged.
     pub fn new(stanza: Arc<StanzaText>) -> Self {
         Self {
             stanza,
@@ -58,7 +58,7 @@ impl Outgoing {
         }
     }
 
-    /// A message that is in the archive.
+    /// An archived message.
     pub fn archived(stanza: Arc<StanzaText>) -> Self {
         Self {
             is_archived: true,
@@ -67,35 +67,35 @@ impl Outgoing {
     }
 }
 
-/// For whoever gets it, by his full JID.
+/// Addressed to the full JID of each recipient.
 impl From<Element> for Outgoing {
     fn from(stanza: Element) -> Self {
         Self::to_client(Arc::new(StanzaText::new(stanza)))
     }
 }
 
-/// Stanzas that are written while the client reads, so there can be any number.
+/// Stanzas that are generated lazily as the client reads, so their number is unbounded.
 pub type List = Box<dyn Iterator<Item = Outgoing> + Send>;
 
-/// What the task of a connection takes out.
+/// An entry of the queue, as the connection task receives it.
 pub enum Item {
     Stanza(Outgoing),
-    /// Stanzas between which no others can come.
+    /// Stanzas that must not be interleaved with others.
     List(List),
-    /// What was said in a room, by the numbers in the archive.
+    /// Room history, by archive id.
     History(Vec<u64>),
-    /// Messages that have waited in the archive, by their numbers there.
+    /// Offline messages, by archive id.
     Waited(Vec<u64>),
     Notification(Notification),
 }
 
-/// Like [`List`], of everything that can wait.
+/// Like [`List`], but of any kind of item.
 type Items = Box<dyn Iterator<Item = Item> + Send>;
 
 #[derive(Debug, Default)]
 pub struct Outbox {
     waiting: Mutex<Waiting>,
-    /// The task of the connection.
+    /// Wakes the connection task.
     waker: AtomicWaker,
 }
 
@@ -103,37 +103,38 @@ pub struct Outbox {
 struct Waiting {
     items: VecDeque<Item>,
     bytes: usize,
-    /// The bytes of the largest stanza.
+    /// The size of the largest stanza, in bytes.
     largest: usize,
-    /// How many of the items are events.
+    /// How many of the items are PubSub events.
     events: usize,
-    /// The end of the pause after the last events.
+    /// The end of the coalescing window that the last events opened.
     next_events: Option<Instant>,
     lists: VecDeque<Items>,
-    /// When the next part of a list may be written.
+    /// When the next chunk of a list may be written.
     turn: Option<Instant>,
     end: Option<End>,
-    /// Whether the node stops, which the session does not know yet.
+    /// Whether the node is shutting down and the session has not noticed yet.
     stops: bool,
-    /// Whether another node has everything.
+    /// Whether the queue has been drained for a handover to another node.
     is_packed: bool,
     resumption: Option<Box<Resumption>>,
 }
 
-/// Why a session does not go on at this node.
+/// Why a session ends on this node.
 enum End {
     Error(StreamError),
-    /// Another node has it.
+    /// Another node has taken it over.
     Moved,
 }
 
 impl Outbox {
-    /// Sends a stanza in its turn. If too much waits already, the session ends.
+    /// Queues a stanza. If the queue overflows, the session ends.
     pub fn push(&self, outgoing: Outgoing) {
         self.accept(outgoing);
     }
 
-    /// Like [`Outbox::push`]; false if the session is at another node.
+    /// Like [`Outbox::push`], but returns false if the session has been handed over to another
+    /// node.
     pub fn accept(&self, outgoing: Outgoing) -> bool {
         let mut waiting = self.lock();
         if waiting.is_closed() {
@@ -145,8 +146,8 @@ impl Outbox {
         true
     }
 
-    /// Sends an event of publish-subscribe in its turn. Those that follow each other closely go
-    /// together, since a write to the socket is most of what one costs.
+    /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
+    /// most of their cost.
     pub fn push_event(&self, outgoing: Outgoing) {
         let mut waiting = self.lock();
         if waiting.is_closed() {
@@ -154,7 +155,7 @@ impl Outbox {
         }
         waiting.events += 1;
         waiting.add(outgoing);
-        // The first one has woken the task.
+        // The first event has already woken the task.
         let is_known = waiting.events > 1 && waiting.can_pause();
         drop(waiting);
         if !is_known {
@@ -162,12 +163,12 @@ impl Outbox {
         }
     }
 
-    /// Sends many stanzas, as fast as the client reads them. Others can come between them.
+    /// Sends many stanzas, as fast as the client reads them. Other stanzas may be interleaved.
     pub fn push_all(&self, list: List) {
         self.push_items(Box::new(list.map(Item::Stanza)));
     }
 
-    /// The same with notifications.
+    /// Like [`Outbox::push_all`], for notifications.
     pub fn push_notifications(&self, list: Box<dyn Iterator<Item = Notification> + Send>) {
         self.push_items(Box::new(list.map(Item::Notification)));
     }
@@ -185,22 +186,22 @@ impl Outbox {
         self.waker.wake();
     }
 
-    /// Sends messages from the archive in their turn. They are read when it comes.
+    /// Queues offline messages. They are read from the archive when they reach the front.
     pub fn push_waited(&self, messages: Vec<u64>) {
         self.push_item(Item::Waited(messages));
     }
 
-    /// Sends what was said in a room in its turn.
+    /// Queues room history.
     pub fn push_history(&self, messages: Vec<u64>) {
         self.push_item(Item::History(messages));
     }
 
-    /// Sends many stanzas in their turn.
+    /// Queues many stanzas, to be sent without interleaving.
     pub fn push_list(&self, list: List) {
         self.push_item(Item::List(list));
     }
 
-    /// Sends a notification in its turn. It is written when that comes.
+    /// Queues a notification. It is serialized when it reaches the front.
     pub fn push_notification(&self, notification: Notification) {
         self.push_item(Item::Notification(notification));
     }
@@ -217,8 +218,8 @@ impl Outbox {
         self.waker.wake();
     }
 
-    /// Hands a new connection to the session of a client that has lost its old one. It is given
-    /// back if the session has ended.
+    /// Hands a new connection to a session that is being resumed. Returns it if the session has
+    /// ended or another resumption is pending.
     pub fn resume(&self, resumption: Box<Resumption>) -> Result<(), Box<Resumption>> {
         let mut waiting = self.lock();
         if waiting.end.is_some() || waiting.resumption.is_some() {
@@ -230,30 +231,30 @@ impl Outbox {
         Ok(())
     }
 
-    /// Waits until the client comes back over a new connection.
+    /// Waits until the client resumes the session on a new connection.
     pub async fn resumed(&self) -> Box<Resumption> {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().resumption.take())).await
     }
 
-    /// Ends the session. What waits is not sent any more. The first reason counts.
+    /// Ends the session and discards the queue. The first reason wins.
     pub fn end(&self, error: impl Into<StreamError>) {
         self.lock().end_with(error.into());
         self.waker.wake();
     }
 
-    /// Tells the session that the node stops.
+    /// Notifies the session that the node is shutting down.
     pub fn stop(&self) {
         self.lock().stops = true;
         self.waker.wake();
     }
 
-    /// The session goes on at another node. What waits has to follow.
+    /// Marks the session as moved to another node. The queue must still be handed over.
     pub fn move_away(&self) {
         self.lock().end.get_or_insert(End::Moved);
         self.waker.wake();
     }
 
-    /// Takes out everything for another node. Nothing is accepted any more.
+    /// Drains the queue for a handover to another node, and closes it.
     pub fn pack(&self) -> impl Iterator<Item = Item> + Send + use<> {
         let mut waiting = self.lock();
         waiting.is_packed = true;
@@ -267,13 +268,14 @@ impl Outbox {
         std::future::poll_fn(|cx| self.poll(cx, take)).await
     }
 
-    /// The same, but events alone wait for the end of their pause.
+    /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
+    /// end.
     pub async fn due_items(&self) -> VecDeque<Item> {
         self.until(|waiting| !waiting.items.is_empty()).await;
         let pause = self.lock().pause();
         if let Some(end) = pause {
             let others = self.until(|waiting| !waiting.can_pause());
-            let _ = Box::pin(timeout_at(end, others)).await; // either ends the pause
+            let _ = Box::pin(timeout_at(end, others)).await; // both outcomes end the window
         }
         self.items().await
     }
@@ -282,7 +284,7 @@ impl Outbox {
         std::future::poll_fn(|cx| self.poll(cx, || holds(&self.lock()).then_some(()))).await;
     }
 
-    /// Waits for the next part of a list, and for the turn of the client.
+    /// Waits for the next chunk of a list, and for the client's time slot.
     pub async fn part(&self, turns: &Turns) -> VecDeque<Item> {
         let turn = || self.lock().take_turn(turns);
         let turn = std::future::poll_fn(|cx| self.poll(cx, turn)).await;
@@ -301,18 +303,18 @@ impl Outbox {
         part
     }
 
-    /// Waits until the session cannot go on here; why.
+    /// Waits until the session ends on this node, and returns the reason.
     pub async fn ended(&self) -> Stop {
         std::future::poll_fn(|cx| self.poll(cx, || self.lock().stop())).await
     }
 
-    /// All that wait belong to the same task, so one waker is enough.
+    /// All waiters belong to the same task, so one waker is enough.
     fn poll<T>(&self, cx: &mut Context, take: impl Fn() -> Option<T>) -> Poll<T> {
         self.waker.register(cx.waker());
         take().map_or(Poll::Pending, Poll::Ready)
     }
 
-    /// The lists are whole at every step, so a thread that died with the lock has not broken them.
+    /// Ignores poisoning, because the queues are consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Waiting> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -331,18 +333,18 @@ impl Waiting {
         self.bytes += size;
         self.largest = self.largest.max(size);
         self.items.push_back(Item::Stanza(outgoing));
-        // One answer may be as large as it has to be.
+        // The largest stanza is not counted, so that a single response can have any size.
         if self.items.len() > STANZAS || self.bytes - self.largest > BYTES {
             self.drop_client();
         }
     }
 
-    /// Whether nothing waits but a few events.
+    /// Whether the queue holds only a few events.
     fn can_pause(&self) -> bool {
         self.events == self.items.len() && self.bytes < EVENT_BYTES && self.lists.is_empty()
     }
 
-    /// Until when the items wait.
+    /// The end of the coalescing window, if the items must wait for it.
     fn pause(&self) -> Option<Instant> {
         let end = self.next_events?;
         (self.can_pause() && end > Instant::now()).then_some(end)
@@ -356,7 +358,8 @@ impl Waiting {
         std::mem::take(&mut self.items)
     }
 
-    /// The turn is kept until it is used: whoever waits for it may be called away.
+    /// The time slot is kept until it is used, because the future that waits for it may be
+    /// cancelled.
     fn take_turn(&mut self, turns: &Turns) -> Option<Instant> {
         if self.lists.is_empty() {
             return None;
@@ -369,7 +372,7 @@ impl Waiting {
         self.lists.pop_front()
     }
 
-    /// Whether nothing is accepted any more.
+    /// Whether the queue rejects new items.
     fn is_closed(&self) -> bool {
         self.is_packed || matches!(self.end, Some(End::Error(_)))
     }
@@ -387,7 +390,7 @@ impl Waiting {
     }
 
     fn drop_client(&mut self) {
-        self.end = None; // another node could not take so much, either
+        self.end = None; // cancels a handover: the queue would overflow there too
         metrics::xmpp::OUTBOXES_DROPPED.add(1);
         let error = StreamError::new(StreamCondition::ResourceConstraint);
         self.end_with(error.with_text("the client does not read what it is sent"));
@@ -444,10 +447,10 @@ mod tests {
         let outbox = Outbox::default();
         let due = || outbox.due_items().now_or_never().map(|items| items.len());
         outbox.push_event(stanza(1));
-        assert_eq!(due(), Some(1), "one alone goes at once");
+        assert_eq!(due(), Some(1), "a single event is sent immediately");
         assert!(outbox.lock().next_events.is_some());
         outbox.push_event(stanza(1));
-        assert_eq!(outbox.due_items().await.len(), 1, "a pause ends");
+        assert_eq!(outbox.due_items().await.len(), 1, "the coalescing window ends");
 
         type Push = fn(&Outbox);
         let ends: [(Push, usize); 3] = [
@@ -501,7 +504,7 @@ mod tests {
         outbox.move_away();
         outbox.end(StreamCondition::Reset);
         assert!(matches!(outbox.ended().await, Stop::Moved));
-        assert!(outbox.accept(stanza(1)), "it can still come along");
+        assert!(outbox.accept(stanza(1)), "the stanza is still included in the handover");
         assert_eq!(outbox.pack().count(), 2 + PART + 1);
         assert!(!outbox.accept(stanza(1)));
         assert_eq!(outbox.pack().count(), 0);

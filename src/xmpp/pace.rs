@@ -1,7 +1,7 @@
-//! Limits how fast a client may send.
+//! Per-client rate limiting of stanzas and bytes.
 //!
-//! The server reads more slowly from a client that is too fast. So nothing is lost, and TCP slows
-//! the client down.
+//! The server delays reading from a client that exceeds its rate. Nothing is dropped, and TCP
+//! backpressure slows the client down.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use tokio::time::{Instant, sleep_until};
 use crate::config::Xmpp;
 use crate::stream::Limits;
 
-/// A client may exceed its rate for so long.
+/// The burst allowance, as a duration at the configured rate.
 const BURST: Duration = Duration::from_secs(2);
 
-/// The largest stanza, and what was read behind it.
+/// Covers the largest stanza, plus the bytes that were read after it.
 const CREDIT_MAX: usize = 2 * Limits::AFTER_LOGIN.stanza_bytes;
 
 /// A leaky bucket (GCRA): each stanza and each byte costs time.
@@ -21,9 +21,9 @@ const CREDIT_MAX: usize = 2 * Limits::AFTER_LOGIN.stanza_bytes;
 pub struct Pace {
     nanos_per_stanza: u32,
     nanos_per_kib: u32,
-    /// When everything that was received is paid for.
+    /// The theoretical arrival time: when everything received so far is paid for.
     paid: Instant,
-    /// Bytes that were paid for when they were received, and are not part of a stanza yet.
+    /// Bytes that were charged on receipt and have not been attributed to a stanza yet.
     credit: usize,
 }
 
@@ -50,7 +50,7 @@ impl Pace {
         self.pay_bytes(bytes);
     }
 
-    /// Charges for what a stanza has more as it is stored and sent than it had on arrival.
+    /// Charges the amount by which a stanza's serialized size exceeds its size on arrival.
     pub fn count_written(&mut self, bytes: usize) {
         let unpaid = bytes.saturating_sub(self.credit);
         self.credit = self.credit.saturating_sub(bytes);
@@ -68,7 +68,7 @@ impl Pace {
         self.paid = self.paid.max(Instant::now()) + Duration::from_nanos(nanos);
     }
 
-    /// When the client may send again, if that is not now.
+    /// When the client may send again, if it has to wait.
     fn next(&self) -> Option<Instant> {
         let next = self.paid.checked_sub(BURST)?;
         (next > Instant::now()).then_some(next)

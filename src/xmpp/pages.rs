@@ -1,28 +1,28 @@
-//! Pages of long lists (XEP-0059).
+//! Pagination with result set management (RSM, XEP-0059).
 
 use std::collections::BTreeMap;
 
 use super::ns;
 use super::stream::{Element, StanzaCondition, StanzaError};
 
-/// Which part of a list a client asks for. Items are named by ids of the list.
+/// The page that a client requests. Items are identified by their ids in the list.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Wanted {
-    /// The most items.
+    /// The maximum number of items.
     pub max: Option<usize>,
-    /// The item before the first one.
+    /// The page starts after this item.
     pub after: Option<String>,
-    /// The item behind the last one.
+    /// The page ends before this item.
     pub before: Option<String>,
-    /// Whether the last ones are wanted, and not the first.
+    /// Whether to page backwards from the end.
     pub from_end: bool,
 }
 
 impl Wanted {
-    /// Reads what stands in a request. Without anything, the list is wanted from its beginning.
+    /// Parses the `<set/>` of a request. Without one, the first page is requested.
     ///
     /// # Errors
-    /// The client asks for an index, or for a size that is no number.
+    /// The request has an `<index/>`, or its `<max/>` is not a number.
     pub fn of(request: &Element) -> Result<Self, StanzaError> {
         let Some(set) = request.child("set", ns::PAGES) else {
             return Ok(Self::default());
@@ -42,22 +42,22 @@ impl Wanted {
     }
 }
 
-/// A part of a list that was found in one pass through all of it.
+/// A page, selected in a single pass over the whole list.
 #[derive(Debug)]
 pub struct Page<K, V> {
     pub items: BTreeMap<K, V>,
-    /// The most items that it could have had.
+    /// The effective page size.
     most: usize,
-    /// How many the whole list has.
+    /// The length of the whole list.
     count: usize,
 }
 
 impl Wanted {
-    /// The wanted part of a list in the order of its keys, with no more than `most` items. `key` reads
-    /// the id of an item.
+    /// Selects the requested page in key order, with at most `limit` items. `key` parses an item
+    /// id.
     ///
     /// # Errors
-    /// The client names an item by something that is no id.
+    /// `after` or `before` is not a valid id.
     pub fn page<'w, K: Ord, V>(
         &'w self,
         all: impl Iterator<Item = (K, V)>,
@@ -99,7 +99,7 @@ impl<K, V> Page<K, V> {
         self.items.len() < self.count
     }
 
-    /// Tells the client where the page is in the list, and how long both are.
+    /// The `<set/>` of the response: the first and last id, the page size and the total count.
     pub fn set(&self, id: impl Fn(&K) -> String) -> Element {
         let number =
             |name, number: usize| Element::new(name, ns::PAGES).with_text(number.to_string());
@@ -112,7 +112,7 @@ impl<K, V> Page<K, V> {
     }
 }
 
-/// Tells the client the ids of the first and the last item that it gets, if there are any.
+/// A `<set/>` with the ids of the first and last item, if the page is not empty.
 pub fn ends(ends: Option<(String, String)>) -> Element {
     let named = |name, id| Element::new(name, ns::PAGES).with_text(id);
     let ends = ends.map(|(first, last)| [named("first", first), named("last", last)]);

@@ -1,4 +1,4 @@
-//! What is under way between the server and one client, in both directions.
+//! The in-flight state between the server and one client, in both directions.
 
 use std::time::Duration;
 
@@ -16,21 +16,23 @@ use crate::telemetry::metrics::xmpp as metrics;
 pub struct Progress {
     /// How many stanzas the client has sent.
     pub received: u64,
-    /// Messages that are not in the log yet.
+    /// Messages that have not been committed yet.
     pub messages: Submission,
     pub management: Option<Box<StreamManagement>>,
-    /// What waits until the client has acknowledged more.
+    /// Items that wait for the client to acknowledge earlier ones.
     pub backlog: Backlog,
-    /// What the client is not woken for. `None`: it wants everything at once.
+    /// Stanzas deferred by client state indication. `None` while the client is active.
     pub held: Option<Box<Held>>,
-    /// How many messages from the archive were sent and need no acknowledgement.
+    /// How many archived messages were sent without stream management, and so need no
+    /// acknowledgement.
     pub written: u64,
-    /// What the client wants to hear of, if the session has left before it was settled here.
+    /// The client's PEP interest, if the session left this node before it was resolved.
     pub interest: Option<Interest>,
 }
 
 impl Progress {
-    /// Carries out `<enable/>`; the answer. The session can sleep for so long.
+    /// Handles `<enable/>` and returns the response. `detach_timeout` is how long the session stays
+    /// resumable.
     pub fn enable(&mut self, request: &Element, serial: u64, sleep: Duration) -> Element {
         let mut management = StreamManagement::enable(request, self.received);
         management.is_resumable &= !sleep.is_zero();
@@ -39,13 +41,13 @@ impl Progress {
         enabled
     }
 
-    /// Whether the client can come back over another connection.
+    /// Whether the client can resume the session on another connection.
     pub fn is_resumable(&self) -> bool {
         let management = self.management.as_ref();
         management.is_some_and(|management| management.is_resumable)
     }
 
-    /// How many stanzas of the client are done with, from the first one on.
+    /// The length of the prefix of the client's stanzas that has been fully handled.
     pub fn handled(&self) -> u64 {
         let first = self.messages.first();
         first.map_or(self.received, |first| first - 1)
@@ -57,14 +59,14 @@ impl Progress {
         management.is_none_or(|management| management.has_room())
     }
 
-    /// What can be written next.
+    /// The next unit to write.
     pub fn next(&mut self) -> Option<Part> {
         let has_room = self.has_room();
         self.backlog.next(has_room)
     }
 
-    /// What is sent now that this stanza has come: nothing if it can wait, else all that has waited,
-    /// and the stanza.
+    /// The stanzas to send when this one arrives: none if it can be deferred, otherwise all
+    /// deferred stanzas followed by this one.
     pub fn due_with(&mut self, own: &Jid, one: Outgoing) -> impl Iterator<Item = Outgoing> + use<> {
         let (before, one) = match &mut self.held {
             None => (Vec::new(), Some(one)),
@@ -76,14 +78,14 @@ impl Progress {
         before.into_iter().chain(one)
     }
 
-    /// From now on the client wants everything at once, and first what was held back.
+    /// Marks the client as active. The deferred stanzas are sent first.
     pub fn wake(&mut self) {
         if let Some(mut held) = self.held.take() {
             self.backlog.add_first(held.take());
         }
     }
 
-    /// Keeps count of a stanza that is sent.
+    /// Records a sent stanza.
     pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
         metrics::STANZAS_OUT.add(1);
         match &mut self.management {

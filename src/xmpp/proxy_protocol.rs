@@ -11,9 +11,9 @@ use tokio::net::TcpStream;
 
 /// The start of a header of version 2. No client begins like this.
 const SIGNATURE: &[u8; 12] = b"\r\n\r\n\0\r\nQUIT\n";
-/// The longest line of version 1.
+/// The maximum length of a version 1 header.
 const LINE: usize = 107;
-/// The longest addresses and extensions that are accepted in version 2.
+/// The maximum accepted length of the addresses and extensions in version 2.
 const BODY: u16 = 1024;
 
 /// The address in the header. `None` if there is no header, or none with an address.
@@ -96,7 +96,7 @@ mod tests {
     use tokio::io::AsyncWriteExt;
     use tokio::net::TcpListener;
 
-    /// What the header says, and what follows it.
+    /// The address in the header, and the bytes that follow it.
     async fn after(bytes: &[u8]) -> io::Result<(Option<IpAddr>, Vec<u8>)> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let mut client = TcpStream::connect(listener.local_addr()?).await?;

@@ -1,5 +1,4 @@
-//! What a session does for a client that uses stream management (XEP-0198), and how a stream is
-//! resumed.
+//! The session's side of stream management (XEP-0198): acknowledgements, detaching and resumption.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,16 +21,16 @@ use crate::base::jid::Localpart;
 use crate::state::State;
 use crate::state::sessions::Activity;
 
-/// A session that has just moved sleeps at least so long.
+/// The minimum time for which a detached session stays resumable after moving to this node.
 const LEAST_SLEEP: Duration = Duration::from_secs(5);
-/// How often a session is looked for that moves.
+/// How many times to look up a session that keeps moving.
 const ATTEMPTS: usize = 3;
 
-/// A session and how many stanzas its client has received, or the refusal.
+/// A session and how many stanzas its client has received, or the `<failed/>` element.
 type Found = Result<(Arc<Client>, u32), Element>;
 
 impl Session {
-    /// Answers an element of stream management.
+    /// Handles a stream management element.
     pub fn manage(
         &self,
         channel: &mut Channel,
@@ -55,7 +54,7 @@ impl Session {
         Ok(())
     }
 
-    /// Tells the client how many of its stanzas are done with.
+    /// Acknowledges the client's handled stanzas.
     pub fn acknowledge(&self, channel: &mut Channel, progress: &Progress) {
         if let Some(management) = &progress.management {
             let count = management.count(progress.handled());
@@ -63,7 +62,8 @@ impl Session {
         }
     }
 
-    /// Waits for a client that has lost its connection. The error is why that is over.
+    /// Waits for a disconnected client to resume. The error is the reason why the wait ended
+    /// without that.
     pub async fn wait_for_client(&self, progress: &mut Progress) -> Result<Box<Resumption>, Stop> {
         if self.client.ended.get().is_some() || !progress.is_resumable() {
             return Err(Stop::Lost);
@@ -75,7 +75,7 @@ impl Session {
         let time = self.fall_asleep().await.ok_or(Stop::Lost)?;
         let finished = self.finish_messages(progress).await;
         finished.map_err(|_| Stop::Lost)?;
-        // Presence may change often before the client is back.
+        // Defer presence, which may change many times before the client is back.
         let held = || Held::new(&service.local()).into();
         progress.held.get_or_insert_with(held);
         let mut over = std::pin::pin!(sleep(time));
@@ -83,7 +83,7 @@ impl Session {
             tokio::select! {
                 biased;
                 stop = outbox.ended() => return Err(match stop {
-                    Stop::Error(_) => Stop::Lost, // nobody can be told
+                    Stop::Error(_) => Stop::Lost, // no connection to send the error on
                     stop => stop,
                 }),
                 resumption = outbox.resumed() => return Ok(resumption),
@@ -96,16 +96,16 @@ impl Session {
         }
     }
 
-    /// Notes that the client has no connection. The result is how long it is waited for; `None` if the
-    /// session has ended.
+    /// Marks the session as detached. Returns how long it stays resumable, or `None` if it has
+    /// ended.
     async fn fall_asleep(&self) -> Option<Duration> {
         let service = self.service();
         let time = sleep_time(&service.local());
-        // A session that comes from another node sleeps already.
+        // A session that has moved here from another node is already detached.
         let state = service.local();
         let session = state.sessions.get(&self.jid)?;
         if session.node != service.parts.node {
-            return Some(time); // it is just leaving
+            return Some(time); // it is moving to another node
         }
         let Some(since) = session.detached else {
             // An eviction passes on what the log has as unacknowledged, so the log must be up to date.
@@ -127,14 +127,14 @@ impl Session {
         Some(time.saturating_sub(asleep).max(LEAST_SLEEP))
     }
 
-    /// Goes on over a new connection: sends again what the client has not received.
+    /// Resumes the session on a new connection, and resends the unacknowledged stanzas.
     pub async fn resume(
         &self,
         connection: &mut Connection,
         progress: &mut Progress,
         received: u32,
     ) -> Result<(), StreamError> {
-        // What is under way counts as handled, or the client would send it again.
+        // In-flight messages must count as handled, or the client would resend them.
         let finished = self.finish_messages(progress).await;
         finished.map_err(|_| StreamCondition::InternalServerError)?;
         let handled = progress.handled();
@@ -151,7 +151,7 @@ impl Session {
             let to = one.is_addressed.then_some(&*own);
             connection.channel.put_stanza(&one.stanza, to);
         }
-        // Somebody looks at a client that comes back, until it says otherwise (XEP-0352 §5.2).
+        // A resumed client is active until it says otherwise (XEP-0352 §5.2).
         progress.wake();
         let (address, is_secure) = (connection.address, connection.is_secure);
         let resume =
@@ -163,9 +163,9 @@ impl Session {
 }
 
 impl Negotiation<'_> {
-    /// Finds the session that a client wants to resume. If it is at another node, it comes here. The
-    /// client can bind a resource after a refusal. A node without a majority ends the stream instead,
-    /// so that the client asks another one.
+    /// Finds the session that a client wants to resume, and takes it over if it is on another node.
+    /// After a failure the client can bind a resource. A node without quorum closes the stream
+    /// instead, so that the client tries another node.
     pub async fn find_session(
         &self,
         user: &Localpart,
@@ -189,7 +189,7 @@ impl Negotiation<'_> {
             return Ok(Err(failed("item-not-found")));
         };
         let service = &self.server.service;
-        // It may move while it is asked for.
+        // The session may move during the lookup.
         for _ in 0..ATTEMPTS {
             let state = service.read().await.map_err(|_| cut_off())?;
             let mut sessions = state.sessions.of(user);
@@ -209,8 +209,8 @@ impl Negotiation<'_> {
         Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
     }
 
-    /// Ends a session that cannot come here: its node is of an older release, or does not answer. Then
-    /// no more of its messages can reach the log, so their count is exact.
+    /// Ends a session that cannot be taken over, because its node runs an older release or does not
+    /// respond. After that none of its messages can reach the log, so their count is exact.
     async fn end_lost(&self, user: &Localpart, serial: u64) {
         let service = &self.server.service;
         let state = service.local();
@@ -229,12 +229,12 @@ impl Negotiation<'_> {
     }
 }
 
-/// How long sessions sleep whose clients have lost their connections.
+/// How long a detached session stays resumable.
 pub fn sleep_time(state: &State) -> Duration {
     Duration::from_millis(properties::DETACH_TIMEOUT.get(state))
 }
 
-/// Gives the connection to the session, which may have ended meanwhile.
+/// Passes the connection to the session, or closes it if the session has ended in the meantime.
 pub async fn hand_over(client: &Client, resumption: Box<Resumption>) {
     if let Err(mut refused) = client.outbox.resume(resumption) {
         let error = StreamError::new(StreamCondition::Reset);

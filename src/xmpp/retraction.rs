@@ -64,7 +64,7 @@ fn markers(retraction: &Element) -> Vec<Element> {
 }
 
 impl Session {
-    /// If a message to a user of this server is a retraction, carries it out.
+    /// If a message to a local user is a retraction, executes it.
     pub async fn retract_in_chat(
         &self,
         stanza: &mut Element,

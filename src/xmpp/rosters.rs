@@ -1,5 +1,4 @@
-//! Rosters as clients get them (RFC 6121 §2): a whole list, and a push for each contact that
-//! changes.
+//! Roster results and roster pushes (RFC 6121 §2).
 
 use std::sync::atomic::Ordering;
 
@@ -11,16 +10,16 @@ use crate::actions::rosters::{self, Seen};
 use crate::base::jid::{BareJid, Localpart};
 use crate::state::{Event, State};
 
-/// Up to how many contacts a push names the version of the whole list. To compute it takes time in
-/// which nobody else is told anything.
+/// The largest roster whose version is included in a push. Computing the version blocks the
+/// dispatcher.
 const VERSIONED_MAX: usize = 1000;
 
-/// The id of a request that tells clients of an event, unlike that of any other.
+/// The unique id of an IQ push that notifies clients of an event.
 #[derive(Clone, Copy, Debug)]
 pub struct PushId {
     /// The log index of the event.
     pub index: u64,
-    /// Its place among the events that came together.
+    /// The event's position in its batch.
     pub at: usize,
 }
 
@@ -30,15 +29,16 @@ impl std::fmt::Display for PushId {
     }
 }
 
-/// All contacts of a user.
+/// The user's whole roster.
 pub fn list(state: &State, owner: &BareJid) -> Element {
     let contacts = rosters::contacts(state, owner);
     let items = contacts.map(|(jid, seen)| item(&jid, &seen));
     Element::new("query", ns::ROSTER).with_children(items)
 }
 
-/// Tells a client how a contact is now. The id must be new. It also serves as the version, unless
-/// that is known: a client that stores it gets the whole list at its next login.
+/// A roster push with the item's current state. The id must be unique. It also serves as the
+/// version if none is given, so a client that stores it receives the whole roster at its next
+/// login.
 pub fn push(
     state: &State,
     owner: &BareJid,
@@ -64,7 +64,7 @@ pub fn push(
 fn item(jid: &BareJid, seen: &Seen) -> Element {
     let contact = &seen.contact;
     let shared = seen.through.iter().map(|group| &**group);
-    // A shared group can have got the name of one that the user had before.
+    // A shared group may have the same name as one of the user's own groups.
     let is_own = |name: &&str| shared.clone().all(|group| group != *name);
     let own = contact.groups.iter().map(|group| &**group).filter(is_own);
     let group = |name: &str| Element::new("group", ns::ROSTER).with_text(name);
@@ -77,7 +77,7 @@ fn item(jid: &BareJid, seen: &Seen) -> Element {
         .with_children(own.chain(shared.clone()).map(group))
 }
 
-/// Which contact of a user an event is about.
+/// The contact that the event changes in this user's roster, if any.
 fn changed<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> {
     match event {
         Event::RosterChanged { owner, contact, .. } if owner == of => Some(contact),
@@ -86,8 +86,8 @@ fn changed<'e>(event: &'e Event, of: &Localpart) -> Option<&'e BareJid> {
 }
 
 impl Server {
-    /// Tells the clients of a user that have asked for the roster how a contact is now. `later` is
-    /// what happened after that, and before `state`.
+    /// Pushes the current state of a roster item to the user's clients that have requested the
+    /// roster. `later` holds the events between this one and `state`.
     pub fn push_contact(
         &self,
         state: &State,

@@ -1,6 +1,6 @@
-//! Brings stanzas to sessions, on this node or on another one, without the log.
+//! Routes stanzas to sessions on this or another node, bypassing the Raft log.
 //!
-//! What a client asks another one, or tells it in passing, need not survive a node.
+//! Client-to-client IQs and other ephemeral stanzas need not survive a node failure.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use crate::base::jid::Jid;
 use crate::state::State;
 use crate::state::sessions::Session;
 
-/// A stanza on its way to another node.
+/// A stanza that is forwarded to another node.
 #[derive(Debug, Serialize, Deserialize)]
 struct Parcel {
-    /// The streams of the sessions that it is for. There is at least one: [`handover::MARK`] stands for
-    /// none.
+    /// The stream ids of the recipient sessions. Never empty: an empty list would encode as
+    /// [`handover::MARK`].
     streams: Vec<u64>,
     stanza: String,
     /// See [`Outgoing::is_addressed`].
@@ -29,17 +29,18 @@ struct Parcel {
     shown: Option<Shown>,
 }
 
-/// Who shows himself by a presence stanza, or hides again.
+/// The sender of directed presence, and whether it is available or unavailable presence.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Shown {
     pub sender: Jid,
     pub is_available: bool,
 }
 
-/// Takes stanzas from other nodes until this one stops.
+/// Receives stanzas from other nodes until this node stops.
 pub async fn receive(server: Arc<Server>) {
     while let Some(delivery) = server.service.receive().await {
-        // This node has applied what the sender had. Its clients have to know that first.
+        // This node has applied what the sender had applied. Those events must reach its clients
+        // first.
         server.all_told().await;
         for content in &delivery.contents {
             if let Some(word) = content.strip_prefix(&[handover::MARK]) {
@@ -49,7 +50,7 @@ pub async fn receive(server: Arc<Server>) {
             match postcard::from_bytes(content) {
                 Ok(parcel) => server.accept_parcel(parcel),
                 Err(error) => {
-                    tracing::warn!(from = %delivery.from, %error, "another node has sent a stanza that cannot be read");
+                    tracing::warn!(from = %delivery.from, %error, "cannot decode a stanza from another node");
                 }
             }
         }
@@ -57,12 +58,12 @@ pub async fn receive(server: Arc<Server>) {
 }
 
 impl Server {
-    /// Sends a stanza to sessions, wherever they are.
+    /// Sends a stanza to sessions on any node.
     pub fn deliver(&self, sessions: &[Arc<Session>], outgoing: &Outgoing) {
         self.deliver_shown(sessions, outgoing, None);
     }
 
-    /// Like [`Server::deliver`]; of presence it says whom it shows.
+    /// Like [`Server::deliver`], but also tracks the stanza if it is directed presence.
     pub fn deliver_shown(
         &self,
         sessions: &[Arc<Session>],
@@ -85,8 +86,8 @@ impl Server {
         }
     }
 
-    /// Puts a stanza into the outbox of a client, or sends it after a client that has gone on at
-    /// another node. False if there is neither.
+    /// Queues a stanza for a local client, or forwards it if the session has moved to another node.
+    /// Returns false if the session is unknown.
     fn put(&self, stream: u64, outgoing: &Outgoing, shown: Option<&Shown>) -> bool {
         if let Some(client) = self.clients.get(stream) {
             let may_get_it = shown.is_none_or(|shown| self.note(shown, stream));
@@ -101,7 +102,7 @@ impl Server {
         moved.is_some()
     }
 
-    /// Remembers that somebody shows himself to a client; whether the client may get the stanza.
+    /// Tracks directed presence to a client. Returns whether the stanza may be delivered.
     fn note(&self, shown: &Shown, stream: u64) -> bool {
         let Shown {
             sender,
@@ -114,7 +115,7 @@ impl Server {
         if !self.directed.add(sender, stream, &self.clients) {
             return false;
         }
-        // If the sender has gone by now, nobody else would say so.
+        // If the sender's session has already ended, no unavailable presence would ever follow.
         let is_there = self.service.local().sessions.get(sender).is_some();
         if !is_there {
             self.directed.remove(sender, stream);
@@ -154,7 +155,7 @@ impl Server {
         }
     }
 
-    /// Tells the sender of a request that nobody will answer it.
+    /// Returns `service-unavailable` to the sender of an undeliverable IQ request.
     pub fn bounce(&self, stanza: &StanzaText) {
         if !stanza.as_str().starts_with("<iq") {
             return;
@@ -170,7 +171,8 @@ impl Server {
         }
     }
 
-    /// Sends a stanza with its addresses to the session of a full JID; whether there is one.
+    /// Sends a fully addressed stanza to the session of a full JID. Returns whether that session
+    /// exists.
     pub fn deliver_to(&self, state: &State, to: &Jid, stanza: &Element) -> bool {
         let session = state.sessions.get(to);
         if let Some(session) = session {

@@ -1,4 +1,4 @@
-//! Writes to a client what waits for it. Texts from the archive are read when their turn comes.
+//! Writes a client's backlog. Archived messages are loaded when they reach the front.
 
 use super::backlog::Part;
 use super::channel::{Channel, Stop};
@@ -9,12 +9,12 @@ use super::session::Session;
 use super::stream::{StreamCondition, StreamError};
 use crate::state::messages::Archived;
 
-/// How many stanzas are written at a time.
+/// How many stanzas are written between flushes.
 const PAGE: usize = 100;
 
 impl Session {
-    /// Writes what waits, as far as the client keeps up. Without a connection it is kept until the
-    /// client is back.
+    /// Writes the backlog, as far as the client keeps up. Without a connection, the stanzas are
+    /// retained for resumption.
     pub async fn write(
         &self,
         mut channel: Option<&mut Channel>,
@@ -41,7 +41,7 @@ impl Session {
             if written >= PAGE
                 && let Some(channel) = &mut channel
             {
-                // The client may read nothing here because it is at another node.
+                // The flush may never finish, because the client may have resumed on another node.
                 tokio::select! {
                     biased;
                     stop = self.client.outbox.ended() => return Err(stop),
@@ -53,7 +53,7 @@ impl Session {
         Ok(())
     }
 
-    /// Messages from the archive, as the client gets them.
+    /// Loads offline messages from the archive.
     async fn load(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
         let read = self.read(messages).await?;
         let state = self.service().local();
@@ -65,7 +65,7 @@ impl Session {
         Ok(read.into_iter().map(outgoing).collect())
     }
 
-    /// What was said in a room, as a client gets it that enters.
+    /// Loads room history for a client that joins.
     async fn history(&self, messages: &[u64]) -> Result<Vec<Outgoing>, StreamError> {
         let read = self.read(messages).await?;
         let state = self.service().local();
@@ -81,12 +81,12 @@ impl Session {
     async fn read(&self, messages: &[u64]) -> Result<Vec<(u64, Archived)>, StreamError> {
         let messages = self.service().archived(messages.to_vec()).await;
         messages.map_err(|error| {
-            tracing::error!(%error, "messages cannot be read from the archive");
+            tracing::error!(%error, "cannot read messages from the archive");
             StreamError::new(StreamCondition::InternalServerError)
         })
     }
 
-    /// Sends what was held back. The client still wants no more than it needs.
+    /// Flushes the deferred stanzas. The client stays inactive.
     pub fn send_held(
         &self,
         channel: &mut Channel,

@@ -1,4 +1,4 @@
-//! What all connections of XMPP clients share.
+//! The state shared by all XMPP connections of a node.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -22,16 +22,16 @@ pub struct Server {
     pub interests: Interests,
     pub handovers: Handovers,
     pub tls: Tls,
-    /// Where files are sent to, if this node has a port for them.
+    /// The port for HTTP file upload, if this node has one.
     pub files_port: Option<u16>,
     pub admission: Admission,
     pub runtime: Handle,
-    /// Of clients that are sent long lists.
+    /// Schedules the clients that are being sent long lists.
     pub turns: Turns,
     is_stopping: watch::Sender<bool>,
-    /// Up to which log index the clients of this node know what happened.
+    /// The log index up to which events have been dispatched to this node's clients.
     told: watch::Sender<u64>,
-    /// What clients have done that left because the node stops.
+    /// The final activity of clients that were disconnected by the shutdown.
     last_news: Mutex<Vec<Activity>>,
 }
 
@@ -54,13 +54,13 @@ impl Server {
         }
     }
 
-    /// The clients of this node have been told everything up to this log index.
+    /// Records that all events up to this log index have been dispatched.
     pub fn set_told(&self, index: u64) {
         self.told.send_replace(index);
     }
 
-    /// Waits until they have been told everything that this node has applied. So no answer
-    /// overtakes what happened before it.
+    /// Waits until everything that this node has applied has been dispatched, so that no response
+    /// overtakes an earlier event.
     pub async fn all_told(&self) {
         let index = self.service.local().index;
         let mut told = self.told.subscribe();
@@ -68,12 +68,13 @@ impl Server {
         let _ = told.wait_for(|told| *told >= index).await;
     }
 
-    /// Whether the node stops. The cluster learns by other means that its sessions end.
+    /// Whether the node is shutting down. The cluster then ends its sessions without a command for
+    /// each.
     pub fn is_stopping(&self) -> bool {
         *self.is_stopping.borrow()
     }
 
-    /// Keeps what a client has done until all have left.
+    /// Stores a client's final activity, to be reported once all clients have disconnected.
     pub fn remember(&self, news: Option<Activity>) {
         let mut all = self
             .last_news
@@ -90,7 +91,7 @@ impl Server {
         std::mem::take(&mut all)
     }
 
-    /// Waits until the node stops.
+    /// Waits until the node starts to shut down.
     pub async fn stopped(&self) {
         // The sender lives as long as `self`.
         let _ = self.is_stopping.subscribe().wait_for(|stops| *stops).await;

@@ -1,4 +1,4 @@
-//! A client with a session: takes its stanzas one after another, until one of the two sides ends it.
+//! The task of a client session: handles stanzas in order until either side ends the session.
 
 use std::net::IpAddr;
 use std::pin::pin;
@@ -25,13 +25,14 @@ use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::state::sessions::Activity;
 use crate::telemetry::metrics::xmpp as metrics;
 
-/// How the audit log names requests of clients.
+/// The name of this interface in the audit log.
 pub const VIA: &str = "XMPP";
-/// How long a session that has to end waits for the answer to its last request.
+/// How long a session that must end waits for the response to its last request.
 const LAST_ANSWER: Duration = Duration::from_millis(500);
-/// The same for a session that goes on at another node: the answer goes along.
+/// The same timeout for a session that moves to another node, where the response is handed over
+/// too.
 const ANSWER_TO_MOVE: Duration = Duration::from_secs(2);
-/// How long the messages of a client that has left may take into the log.
+/// How long to wait for a disconnected client's messages to be committed.
 const LAST_MESSAGES: Duration = Duration::from_secs(30);
 
 pub struct Session {
@@ -68,13 +69,13 @@ impl Session {
         Caller::new(&self.user, self.address, VIA)
     }
 
-    /// The address of an account of this server.
+    /// The bare JID of a local account.
     pub fn account(&self, name: &Localpart) -> BareJid {
         BareJid::new(Some(name), self.service().domain())
     }
 
-    /// Serves the client until one of the two sides has enough, over one connection after another. A
-    /// session of another node has none yet.
+    /// Serves the client, across resumed connections, until either side ends the session. A session
+    /// that was taken over from another node starts without a connection.
     pub async fn run(mut self, mut connection: Option<Connection>, mut progress: Progress) {
         let stop = loop {
             let served = match &mut connection {
@@ -83,7 +84,7 @@ impl Session {
             };
             let resumption = match served {
                 Ok(resumption) => resumption,
-                // What an end needs is kept apart, so that an idle session is small.
+                // Boxed, so that the future of an idle session stays small.
                 Err(stop) => {
                     match Box::pin(self.pause(&mut connection, &mut progress, stop)).await {
                         Ok(resumption) => resumption,
@@ -108,7 +109,8 @@ impl Session {
         Box::pin(self.stop(connection, progress, stop)).await;
     }
 
-    /// Waits for the client, which is not served any more. The error is why the session ends here.
+    /// Handles the end of a connection: waits for resumption or hands the session over. The error
+    /// is why the session ends on this node.
     async fn pause(
         &self,
         connection: &mut Option<Connection>,
@@ -149,7 +151,7 @@ impl Session {
         tokio::join!(close, end);
     }
 
-    /// Serves one connection, until the client comes back over another one.
+    /// Serves one connection, until it ends or the client resumes on another one.
     async fn serve(
         &self,
         channel: &mut Channel,
@@ -158,8 +160,7 @@ impl Session {
         let outbox = &self.client.outbox;
         loop {
             if !progress.backlog.is_empty() {
-                // What a client needs that gets something is kept apart, so that an idle session is
-                // small.
+                // Boxed, so that the future of an idle session stays small.
                 Box::pin(self.write(Some(&mut *channel), progress)).await?;
             }
             if progress.management.as_mut().is_some_and(|one| one.asks()) {
@@ -192,7 +193,7 @@ impl Session {
                 received = channel.receive(), if has_room => {
                     self.client.touch();
                     match received? {
-                        // What a stanza needs is kept apart as well.
+                        // Boxed for the same reason.
                         Received::Stanza(stanza) => Box::pin(self.take(channel, progress, stanza)).await?,
                         Received::KeepAlive => {}
                         Received::End => return Err(Stop::Ended),
@@ -222,7 +223,7 @@ impl Session {
             Err(error) => (Some(Fate::Done(error.answer(&stanza))), None),
         };
         let fate = fate.map(|fate| self.within_budget(fate));
-        // Otherwise the client sends it again, wherever the session goes on.
+        // A stanza without an outcome is not counted, so the client resends it after resuming.
         if fate.is_some() {
             progress.received = number;
         }
@@ -231,7 +232,7 @@ impl Session {
             Some(Fate::Done(Some(answer))) => {
                 let outbox = &self.client.outbox;
                 let is_here = !matches!(end, Some(Stop::Moved));
-                // What waits happened before.
+                // Queued stanzas precede the response.
                 if is_here
                     && progress.backlog.is_empty()
                     && let Some(items) = outbox.items().now_or_never()
@@ -253,10 +254,12 @@ impl Session {
         end.map_or(Ok(()), Err)
     }
 
-    /// Carries out a stanza, unless the session ends first. Gives what came of it, and that end.
+    /// Executes a stanza, unless the session ends first. Returns the outcome, and the reason if the
+    /// session ended.
     ///
-    /// Without a majority the stanza waits, and all behind it. An error would not be true: a command
-    /// may still reach the log. The majority is soon back, or the session ends.
+    /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
+    /// because a command may still be committed. Either quorum is soon restored, or the session
+    /// ends.
     async fn carry_out(
         &self,
         channel: &mut Channel,
@@ -285,7 +288,7 @@ impl Session {
         }
     }
 
-    /// The client says whether somebody looks at it (XEP-0352 §4.2).
+    /// Handles `<active/>` and `<inactive/>` (XEP-0352 §4.2).
     fn set_client_state(
         &self,
         progress: &mut Progress,
@@ -304,7 +307,7 @@ impl Session {
         Ok(())
     }
 
-    /// Brings the messages that are under way into the log.
+    /// Waits until all in-flight messages are committed.
     pub async fn finish_messages(&self, progress: &mut Progress) -> Result<(), ServiceError> {
         while !progress.messages.is_empty() {
             let messages = &mut progress.messages;
@@ -315,18 +318,19 @@ impl Session {
         Ok(())
     }
 
-    /// Whoever has asked the client something learns that no answer comes.
+    /// Bounces the IQ requests that the client has not acknowledged.
     pub fn bounce(&self, progress: &mut Progress) {
         let missed = progress.management.iter_mut().flat_map(|one| one.unacked());
         missed.for_each(|one| self.server.bounce(&one.stanza));
     }
 
-    /// Ends the session for all nodes. If they know, they learn what the client has received.
+    /// Ends the session in the cluster. If the cluster has already ended it, reports which messages
+    /// the client received.
     async fn end(self, mut progress: Progress) {
         self.bounce(&mut progress);
         let ended = self.client.ended.get().cloned();
         if ended.is_none() {
-            // A client may send a message and leave at once.
+            // A client may send a message and disconnect immediately.
             let _ = timeout(LAST_MESSAGES, self.finish_messages(&mut progress)).await;
         }
         if self.server.is_stopping() {
@@ -352,13 +356,14 @@ impl Session {
     }
 }
 
-/// Ends a connection whose client goes on over another one (XEP-0198 §5).
+/// Closes a connection whose client resumes on another one (XEP-0198 §5).
 fn leave(mut old: Connection, why: Stop) {
     tokio::spawn(async move { old.channel.close(&why).await });
 }
 
-/// Why a stream ends whose messages are not in the log: the client must not take them for sent.
+/// The stream error for messages that could not be committed, so that the client does not assume
+/// they were sent.
 pub fn not_stored(error: ServiceError) -> StreamError {
-    tracing::error!(%error, "the messages of a client cannot be stored");
+    tracing::error!(%error, "cannot store the messages of a client");
     StreamError::new(StreamCondition::InternalServerError)
 }

@@ -1,4 +1,4 @@
-//! What a client with a session sends: each stanza goes to what answers its kind (RFC 6120 §8).
+//! Dispatches a session's stanzas to their handlers by type (RFC 6120 §8).
 
 use super::channel::{Channel, Stop};
 use super::messages::{Fate, is_logged, remove_forged};
@@ -11,8 +11,8 @@ use crate::actions::ServiceError;
 use crate::base::jid::Jid;
 
 impl Session {
-    /// Waits until the stanza cannot overtake the messages that the client has sent before it (RFC 6120
-    /// §10.1). These go through the log together.
+    /// Waits until the stanza cannot overtake the client's earlier messages, which are committed in
+    /// batches (RFC 6120 §10.1).
     pub async fn keep_order(
         &self,
         channel: &mut Channel,
@@ -40,7 +40,8 @@ impl Session {
         Ok(())
     }
 
-    /// What only asks the server for something may be answered before.
+    /// Whether others could observe the stanza ahead of earlier messages. An IQ `get` to the server
+    /// is harmless, and need not wait.
     fn can_overtake(&self, stanza: &Element) -> bool {
         match stanza.name() {
             // A retraction searches the archive, which must have the message by then.
@@ -54,8 +55,7 @@ impl Session {
         }
     }
 
-    /// Carries out the stanza that is the `number`th of the session. `to` is its address, if it has
-    /// a valid one.
+    /// Handles the `number`th stanza of the session. `to` is its recipient, if it has a valid one.
     pub async fn answer(
         &self,
         mut stanza: Element,
@@ -84,7 +84,7 @@ impl Session {
         })
     }
 
-    /// Whether this is the address of a chat service, a room or an occupant.
+    /// Whether this is the JID of a MUC service, a room or an occupant.
     fn is_of_rooms(&self, to: &Jid) -> bool {
         let service = self.service();
         to.domain() != service.domain().as_str() && rooms::is_room(&service.local(), to)
@@ -110,7 +110,7 @@ impl Session {
         })
     }
 
-    /// A client can speak for itself alone (RFC 6120 §8.1.2.1).
+    /// A client may only use its own JID as `from` (RFC 6120 §8.1.2.1).
     fn check_sender(&self, stanza: &Element) -> Result<(), StreamError> {
         let is_own = |from: Jid| from == self.jid || from == Jid::from(self.jid.bare.clone());
         match stanza.attr("from").map(Jid::parse) {

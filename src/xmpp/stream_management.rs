@@ -1,5 +1,5 @@
-//! Acknowledgements in both directions, and streams that are resumed over a new connection
-//! (XEP-0198).
+//! Stream management state (XEP-0198): acknowledgement counters, the unacknowledged queue and
+//! resumption ids.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,12 +10,12 @@ use super::ns;
 use super::outbox::Outgoing;
 use super::stream::{Element, StreamCondition, StreamError};
 
-/// The most stanzas that a client may leave without an acknowledgement,
+/// The maximum number of unacknowledged stanzas.
 const UNACKED_MAX: usize = 2_000;
-/// and the most bytes.
+/// The maximum size of the unacknowledged stanzas, in bytes.
 const BYTES_MAX: usize = 2 << 20;
 
-/// What is counted on a stream, for another node.
+/// The counters of a stream, as they are handed over to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counts {
     /// See [`StreamManagement::base`].
@@ -27,20 +27,20 @@ pub struct Counts {
 /// The state of a stream on which the client has enabled acknowledgements.
 #[derive(Debug)]
 pub struct StreamManagement {
-    /// How many stanzas the client had sent before.
+    /// How many stanzas the client had sent before it enabled stream management.
     base: u64,
     pub is_resumable: bool,
-    /// What the client has not acknowledged, oldest first.
+    /// The unacknowledged stanzas, oldest first.
     unacked: VecDeque<Outgoing>,
     bytes: usize,
     /// How many stanzas the client has acknowledged.
     acked: u32,
-    /// Whether the client owes an answer to a request.
+    /// Whether an `<r/>` is outstanding.
     is_asked: bool,
 }
 
 impl StreamManagement {
-    /// Carries out `<enable/>`; `base` is how many stanzas the client has sent before.
+    /// Handles `<enable/>`. `base` is how many stanzas the client has sent so far.
     pub fn enable(request: &Element, base: u64) -> Self {
         let resume = request.attr("resume");
         Self {
@@ -53,7 +53,8 @@ impl StreamManagement {
         }
     }
 
-    /// The answer to `<enable/>` in the session with this serial, which can sleep for so long.
+    /// The `<enabled/>` response for the session with this serial, which stays resumable for
+    /// `detach_timeout`.
     pub fn enabled(&self, serial: u64, sleep: Duration) -> Element {
         let enabled = Element::new("enabled", ns::SM);
         if !self.is_resumable {
@@ -72,7 +73,7 @@ impl StreamManagement {
         }
     }
 
-    /// Goes on with a stream that was at another node, and with what its client has not acknowledged.
+    /// Restores a stream that was handed over from another node, with its unacknowledged stanzas.
     pub fn resumed(counts: Counts, unacked: VecDeque<Outgoing>) -> Self {
         Self {
             base: counts.base,
@@ -90,16 +91,16 @@ impl StreamManagement {
         ResumptionId { serial, base }
     }
 
-    /// The count for the client when all its stanzas up to the `handled`th are done with.
+    /// The `h` value for the client once its first `handled` stanzas have been handled.
     pub fn count(&self, handled: u64) -> String {
         count(handled, self.base).to_string()
     }
 
-    /// Keeps a stanza until the client acknowledges it. One may be as large as an answer has to be,
-    /// such as a long roster.
+    /// Retains a stanza until the client acknowledges it. The largest one does not count towards
+    /// the byte limit, so that a single response, such as a long roster, can have any size.
     ///
     /// # Errors
-    /// There are too many.
+    /// Too many stanzas or bytes are unacknowledged.
     pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
         self.bytes += outgoing.stanza.size();
         self.unacked.push_back(outgoing);
@@ -113,23 +114,23 @@ impl StreamManagement {
         Err(error.with_text("the client acknowledges nothing"))
     }
 
-    /// Whether much more can be sent before the client acknowledges something.
+    /// Whether the unacknowledged queue is less than half full.
     pub fn has_room(&self) -> bool {
         self.unacked.len() < UNACKED_MAX / 2 && self.bytes < BYTES_MAX / 2
     }
 
-    /// Whether the client has to be asked for an acknowledgement now.
+    /// Whether to send an `<r/>` now. If so, marks it as outstanding.
     pub fn asks(&mut self) -> bool {
         let asks = !self.is_asked && !self.unacked.is_empty();
         self.is_asked |= asks;
         asks
     }
 
-    /// The client has received so many stanzas. Returns how many of those that it had not
-    /// acknowledged yet are messages from the archive.
+    /// Handles the client's acknowledgement of `received` stanzas. Returns how many of the newly
+    /// acknowledged ones are archived messages.
     ///
     /// # Errors
-    /// It cannot have received so many.
+    /// The client acknowledges more stanzas than were sent.
     pub fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
         let news = received.wrapping_sub(self.acked) as usize;
         if news > self.unacked.len() {
@@ -152,7 +153,7 @@ impl StreamManagement {
         Ok(archived)
     }
 
-    /// What has to be sent again over a new connection.
+    /// The stanzas to resend on a new connection.
     pub fn unacked(&mut self) -> impl Iterator<Item = &Outgoing> {
         self.is_asked = false;
         self.unacked.iter()
@@ -160,13 +161,14 @@ impl StreamManagement {
 }
 
 fn count(handled: u64, base: u64) -> u32 {
-    // The counter of the protocol has 32 bits and begins anew (XEP-0198 §4).
+    // The protocol's counter has 32 bits and wraps around (XEP-0198 §4).
     #[allow(clippy::cast_possible_truncation)]
     let count = handled.saturating_sub(base) as u32;
     count
 }
 
-/// Names a session that can be resumed. It is no secret: the client has to log in as the same user.
+/// Identifies a resumable session. It is not a secret, because the client must authenticate as the
+/// same user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResumptionId {
     pub serial: u64,
@@ -189,14 +191,15 @@ impl ResumptionId {
         })
     }
 
-    /// Says that the session is over, and how many of its stanzas were handled, if that is known.
+    /// The `<failed/>` for a session that has ended, with the count of its handled stanzas if that
+    /// is known.
     pub fn failed(self, handled: Option<u64>) -> Element {
         let count = handled.map(|handled| count(handled, self.base).to_string());
         failed("item-not-found").with_optional_attr("h", count)
     }
 }
 
-/// Refuses a request of the client.
+/// A `<failed/>` element with this condition.
 pub fn failed(condition: &'static str) -> Element {
     Element::new("failed", ns::SM).with_child(Element::new(condition, ns::STANZA_ERRORS))
 }

@@ -1,7 +1,8 @@
-//! Messages of one client on their way into the log.
+//! Batches one client's messages and proposes them to the Raft log.
 //!
-//! One command is under way at a time and has all that came before it was sent. So the order is
-//! kept, and nothing is sent twice: a command that is repeated has the same numbers.
+//! Only one command is in flight at a time, and it contains all messages that were queued when it
+//! was proposed. This preserves order. Retries are deduplicated, because a repeated command has the
+//! same sequence numbers.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -11,7 +12,7 @@ use crate::actions::{Service, ServiceError};
 use crate::base::jid::Jid;
 use crate::state::messages::{NewMessage, TOGETHER_MAX};
 
-/// How many bytes of messages go together, and how many may wait.
+/// The maximum size of a batch, and thus of the queue, in bytes.
 const BYTES_MAX: usize = 512 << 10;
 
 type Work = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
@@ -20,14 +21,14 @@ type Work = Pin<Box<dyn Future<Output = Result<(), ServiceError>> + Send>>;
 pub struct Submission {
     waiting: Vec<NewMessage>,
     bytes: usize,
-    /// The number of the first message that is under way, and the work.
+    /// The sequence number of the first in-flight message, and the pending proposal.
     under_way: Option<(u64, Work)>,
-    /// Whether others may not have heard of the last message yet.
+    /// Whether the last message may not have been dispatched to its recipients yet.
     pub is_untold: bool,
 }
 
 impl Submission {
-    /// Whether another message can be taken. Otherwise the client has to wait.
+    /// Whether another message can be queued. Otherwise the client must wait.
     pub fn has_room(&self) -> bool {
         self.waiting.len() < TOGETHER_MAX && self.bytes < BYTES_MAX
     }
@@ -36,7 +37,7 @@ impl Submission {
         self.waiting.is_empty() && self.under_way.is_none()
     }
 
-    /// The number of the first message that is not in the log yet.
+    /// The sequence number of the first uncommitted message.
     pub fn first(&self) -> Option<u64> {
         let first = self.under_way.as_ref().map(|(first, _)| *first);
         first.or_else(|| self.waiting.first().map(|message| message.number))
@@ -48,8 +49,8 @@ impl Submission {
         self.waiting.push(message);
     }
 
-    /// Brings messages into the log; returns when some are there, or never if there are none. It
-    /// can be given up and called again.
+    /// Proposes the queued messages and returns when a batch is committed. Never returns if there
+    /// are none. Cancel safe.
     pub async fn advance(
         &mut self,
         service: &Arc<Service>,

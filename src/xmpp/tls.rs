@@ -1,4 +1,5 @@
-//! TLS for clients: the certificate, made at the first start or given in files that may change.
+//! TLS for XMPP clients. The certificate is either self-signed at first start, or loaded from
+//! configured files and reloaded when they change.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -25,13 +26,13 @@ use crate::base::jid::Domain;
 use crate::config::Config;
 use crate::telemetry::metrics::xmpp as metrics;
 
-/// What clients of direct TLS can ask for (XEP-0368).
+/// The ALPN protocol of direct TLS (XEP-0368).
 const ALPN: &[u8] = b"xmpp-client";
 const HTTP: &[u8] = b"http/1.1";
-/// Where a certificate of our own is kept, in the data directory.
+/// The file of the self-signed certificate, in the data directory.
 const CERT: &str = "xmpp-cert.pem";
 const KEY: &str = "xmpp-key.pem";
-/// How often a certificate is warned of.
+/// How often a certificate problem is logged.
 const WARNING: Duration = Duration::from_secs(24 * 3600);
 
 pub struct Tls {
@@ -42,7 +43,7 @@ pub struct Tls {
     key: PathBuf,
 }
 
-/// What every client gets.
+/// The certificate in use, and its acceptors.
 struct Shown {
     certificate: Certificate,
     starttls: Acceptor,
@@ -54,7 +55,7 @@ struct Shown {
 #[derive(Clone)]
 pub struct Acceptor {
     tls: TlsAcceptor,
-    /// What the client can sign of the certificate.
+    /// The `tls-server-end-point` channel binding of the certificate.
     end_point: Option<Arc<[u8]>>,
 }
 
@@ -67,8 +68,8 @@ impl Acceptor {
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(key));
         config.alpn_protocols = alpn.iter().map(|name| name.to_vec()).collect();
-        // Clients stay connected for hours: what is kept to resume TLS would cost more than it
-        // saves.
+        // Clients stay connected for hours, so storing TLS sessions for resumption would cost more
+        // than it saves.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
         let der = certificate.key.cert.first();
@@ -79,10 +80,10 @@ impl Acceptor {
         })
     }
 
-    /// Negotiates TLS. Also what the client can sign of the connection.
+    /// Performs the TLS handshake. Also returns the connection's channel bindings.
     ///
     /// # Errors
-    /// The client does not speak TLS as it should, or is gone.
+    /// The handshake fails, or the client disconnects.
     pub async fn accept(
         &self,
         socket: TcpStream,
@@ -108,15 +109,15 @@ impl Shown {
 
 #[derive(Debug)]
 struct Seen {
-    /// When the files had changed last.
+    /// The modification times and sizes of the files when they were last loaded.
     changed: Option<[(SystemTime, u64); 2]>,
     warned: Option<Instant>,
 }
 
-/// What is wrong with the files that the configuration names, before anything is started.
+/// Checks the configured certificate before anything is started.
 ///
 /// # Errors
-/// They cannot be used.
+/// The certificate or the key cannot be loaded.
 pub fn check(config: &Config) -> Result<Option<Trouble>, CertificateError> {
     let (true, Some(cert), Some(key)) = (config.xmpp.enabled, &config.xmpp.cert, &config.xmpp.key)
     else {
@@ -127,10 +128,10 @@ pub fn check(config: &Config) -> Result<Option<Trouble>, CertificateError> {
 }
 
 impl Tls {
-    /// Reads the certificate, or makes one.
+    /// Loads the certificate, or generates a self-signed one.
     ///
     /// # Errors
-    /// The files cannot be read or written, or are no certificate with its key.
+    /// The files cannot be read or written, or do not contain a certificate with a matching key.
     pub fn new(config: &Config, domain: &Domain) -> Result<Self, CertificateError> {
         let (cert, key) = match (&config.xmpp.cert, &config.xmpp.key) {
             (Some(cert), Some(key)) => (cert.clone(), key.clone()),
@@ -159,7 +160,7 @@ impl Tls {
         self.shown.load().direct.clone()
     }
 
-    /// For the port for files.
+    /// The acceptor for the file upload port.
     pub fn for_https(&self) -> TlsAcceptor {
         self.shown.load().https.tls.clone()
     }
@@ -172,16 +173,16 @@ impl Tls {
         let now = changed(&self.cert, &self.key);
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         if now.is_none() || now != seen.changed {
-            seen.changed = None; // until they are read
+            seen.changed = None; // so that a failed load is retried
             self.shown
                 .store(Arc::new(Shown::read(&self.cert, &self.key)?));
             (seen.changed, seen.warned) = (now, None);
-            tracing::info!(file = %self.cert.display(), "XMPP clients get a new certificate");
+            tracing::info!(file = %self.cert.display(), "reloaded the certificate for XMPP clients");
         }
         Ok(())
     }
 
-    /// Why clients refuse the certificate in use, or soon will. Logs that once a day.
+    /// Why clients reject the certificate in use, or soon will. Logs the problem once a day.
     pub fn check_validity(&self) -> Option<Trouble> {
         let shown = self.shown.load();
         let certificate = &shown.certificate;
@@ -205,7 +206,7 @@ fn changed(cert: &Path, key: &Path) -> Option<[(SystemTime, u64); 2]> {
     Some([version(cert)?, version(key)?])
 }
 
-/// The files of a certificate that this node has made itself.
+/// The files of this node's self-signed certificate, which is generated if it is missing.
 fn own(data_dir: &Path, domain: &Domain) -> Result<(PathBuf, PathBuf), CertificateError> {
     let (cert, key) = (data_dir.join(CERT), data_dir.join(KEY));
     if !cert.exists() {
@@ -216,12 +217,12 @@ fn own(data_dir: &Path, domain: &Domain) -> Result<(PathBuf, PathBuf), Certifica
                 error,
             })?;
         }
-        tracing::info!(file = %cert.display(), "made a certificate for XMPP clients; they have to be told to trust it");
+        tracing::info!(file = %cert.display(), "generated a self-signed certificate for XMPP clients; they must be configured to trust it");
     }
     Ok((cert, key))
 }
 
-/// Certificate and key, in PEM.
+/// Generates a certificate and its key, in PEM.
 fn make(domain: &Domain) -> Result<(String, String), rcgen::Error> {
     let mut params = CertificateParams::new(vec![domain.to_string()])?;
     params
@@ -233,10 +234,10 @@ fn make(domain: &Domain) -> Result<(String, String), rcgen::Error> {
     Ok((params.self_signed(&key)?.pem(), key.serialize_pem()))
 }
 
-/// Whole or not at all, and for the owner alone.
+/// Writes the file atomically, readable only by its owner.
 fn write(file: &Path, text: &str) -> io::Result<()> {
     let new = file.with_extension("new");
-    let _ = fs::remove_file(&new); // of a start that did not get further
+    let _ = fs::remove_file(&new); // left over from an interrupted start
     let mut out = OpenOptions::new()
         .write(true)
         .create_new(true)

@@ -1,15 +1,15 @@
-//! Lets clients that are sent long lists take turns.
+//! Schedules time slots for clients that are being sent long lists.
 //!
-//! A change of a large group is told to thousands of clients, each of which gets thousands of stanzas.
-//! Everybody else must not wait until all of them are written. So they get half of the time that the
-//! threads for clients have, one after another.
+//! A change to a large group is pushed to thousands of clients, each of which receives thousands of
+//! stanzas. So that other clients are not starved, these writes take turns and share half of the
+//! XMPP threads' time.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Lists may be behind for so long before anybody has to wait.
+/// How far the schedule may run ahead before a client has to wait.
 const BURST: Duration = Duration::from_millis(5);
 
 #[derive(Debug)]
@@ -20,9 +20,9 @@ pub struct Turns {
 
 #[derive(Debug)]
 struct Plan {
-    /// When the next turn begins.
+    /// When the next slot starts.
     next: Instant,
-    /// How long a turn takes, by the last ones.
+    /// The moving average of a slot's duration.
     length: Duration,
 }
 
@@ -37,7 +37,7 @@ impl Turns {
         }
     }
 
-    /// When a client may write a part of its list.
+    /// Reserves a slot, and returns when the client may write a chunk of its list.
     pub fn take(&self) -> Instant {
         let mut plan = self.lock();
         let turn = plan.next.max(Instant::now());
@@ -45,13 +45,13 @@ impl Turns {
         turn.checked_sub(BURST).unwrap_or(turn)
     }
 
-    /// Notes how long a part has taken.
+    /// Records how long a chunk took.
     pub fn note(&self, took: Duration) {
         let mut plan = self.lock();
         plan.length = (plan.length * 7 + took) / 8;
     }
 
-    /// The plan is whole at every step, so a thread that died with the lock has not broken it.
+    /// Ignores poisoning, because the schedule is consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Plan> {
         self.plan.lock().unwrap_or_else(PoisonError::into_inner)
     }

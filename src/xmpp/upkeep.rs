@@ -1,4 +1,5 @@
-//! What is done for clients from time to time, and when the node loses contact with its cluster.
+//! Periodic maintenance of XMPP sessions and the certificate, and fencing of sessions when the node
+//! loses quorum.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,11 +18,11 @@ use crate::base::worker::{Next, RunResult, Worker};
 use crate::state::sessions::Activity;
 use crate::telemetry::health::Check;
 
-/// How often clients are looked at. The API shows their last activity with this delay.
+/// How often sessions are checked. The API shows their last activity with up to this delay.
 const ROUND: Duration = Duration::from_secs(10);
 /// How often the certificate files are checked for changes.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
-/// Sessions in one entry of the log.
+/// The maximum number of sessions in one log entry.
 const TOGETHER: usize = 1000;
 
 /// Starts the workers of the XMPP server on its runtime.
@@ -56,7 +57,7 @@ fn reload_certificate(server: &Server) -> RunResult {
     Ok(Next::Idle)
 }
 
-/// Tells the others what clients have done.
+/// Replicates the clients' activity.
 ///
 /// # Errors
 /// The cluster is unavailable.
@@ -67,8 +68,8 @@ pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceErr
     Ok(())
 }
 
-/// Asks clients that have been silent for half the time whether they are there, and drops those
-/// that do not answer.
+/// Pings clients that have been idle for half the idle timeout, and disconnects those that do not
+/// respond.
 fn drop_silent(service: &Service, clients: &[Arc<Client>]) {
     let limit = properties::CLIENT_IDLE.get(&service.local());
     if limit <= 0 {
@@ -98,8 +99,8 @@ fn ping(service: &Service) -> StanzaText {
     StanzaText::new(ping.with_child(Element::new("ping", ns::PING)))
 }
 
-/// Ends all sessions when this node has been without a majority for too long, before the others
-/// declare it down: nobody may be seen twice.
+/// Ends all sessions when this node has been without quorum for too long. That happens before the
+/// other nodes declare it down, so that no session appears to exist twice.
 pub async fn leave_when_cut_off(server: Arc<Server>) {
     let lease = server.service.lease();
     let cluster = &server.service.config().cluster;
@@ -111,7 +112,7 @@ pub async fn leave_when_cut_off(server: Arc<Server>) {
             let clients = server.clients.all().len();
             tracing::warn!(
                 clients,
-                "no contact with a majority: XMPP clients have to connect to another node"
+                "lost quorum: XMPP clients must connect to another node"
             );
             let error = StreamError::new(StreamCondition::SystemShutdown);
             server

@@ -1,7 +1,8 @@
-//! XMPP over WebSocket (RFC 7395) on the port of the API, and the files by which browsers find it
-//! (XEP-0156).
+//! XMPP over WebSocket (RFC 7395) on the API port, and the host-meta documents through which
+//! browsers discover it (XEP-0156).
 //!
-//! The HTTP connection stays on its thread; elements travel to and from the threads of XMPP.
+//! The HTTP connection stays on its worker thread. Channels carry the elements to and from the XMPP
+//! runtime.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -24,16 +25,16 @@ use crate::http::HttpService;
 use crate::telemetry::metrics::xmpp::Way;
 
 const PATH: &str = "/ws/";
-/// How host-meta calls this way to connect, and the namespace of the file.
+/// The host-meta link relation of WebSocket connections, and the XRD namespace.
 const WEBSOCKET: &str = "urn:xmpp:alt-connections:websocket";
 const XRD: &str = "http://docs.oasis-open.org/ns/xri/xrd-1.0";
 const HOST_META: &str = "/.well-known/host-meta";
 const HOST_META_JSON: &str = "/.well-known/host-meta.json";
 
-/// Messages that may wait in each direction.
+/// The capacity of the message channel in each direction.
 const WAITING: usize = 4;
 
-/// Serves the paths of this module.
+/// Serves the WebSocket endpoint and host-meta.
 pub struct OverHttp(pub Arc<Server>);
 
 impl HttpService for OverHttp {
@@ -79,7 +80,7 @@ fn connect(server: &Arc<Server>, request: &HttpRequest, payload: Payload) -> Htt
     server.serve(Arrival {
         wire: Wire::WebSocket(Messages { incoming, outgoing }),
         address: origin.address,
-        is_proxy: false, // the header has named the client
+        is_proxy: false, // `X-Forwarded-For` has already been resolved
         way: Way::WebSocket,
         is_secure: origin.is_secure,
     });
@@ -121,7 +122,7 @@ async fn send(mut session: actix_ws::Session, mut to_client: mpsc::Receiver<Stri
     let _ = session.close(None).await; // the client may be gone
 }
 
-/// Where a request comes from, behind proxies whose word is taken.
+/// The origin of a request, taking trusted proxies into account.
 struct Origin {
     address: IpAddr,
     is_secure: bool,
@@ -138,7 +139,8 @@ fn values(request: &HttpRequest, name: impl AsHeaderName) -> Vec<&str> {
     values.filter_map(|value| value.to_str().ok()).collect()
 }
 
-/// The scheme and the host that a client has asked, as far as they can be believed.
+/// Whether the client used HTTPS, and the host that it requested. Forwarding headers count only
+/// from a trusted proxy.
 fn asked(forwarding: &Forwarding, request: &HttpRequest) -> (bool, String) {
     let is_proxy = forwarding.trusts(peer(request));
     let told = |name| values(request, name).last().copied().filter(|_| is_proxy);
@@ -149,7 +151,7 @@ fn asked(forwarding: &Forwarding, request: &HttpRequest) -> (bool, String) {
 }
 
 impl Origin {
-    /// `None` if the request went over a network without HTTPS.
+    /// `None` if the request came from a non-loopback address without HTTPS.
     fn of(server: &Server, request: &HttpRequest) -> Option<Self> {
         let forwarding = &server.service.forwarding;
         let hops = values(request, header::X_FORWARDED_FOR);
@@ -159,8 +161,8 @@ impl Origin {
     }
 }
 
-/// The address for browsers, in a document that `write` makes. It is for this client alone: a cache
-/// must not send others where one has wanted to go.
+/// The WebSocket URL, in the document that `write` renders. It depends on the request's headers, so
+/// it must not be cached for other clients.
 fn host_meta(
     server: &Server,
     request: &HttpRequest,

@@ -1,7 +1,6 @@
-//! What a client's bytes travel on: TCP, TLS, or the messages of a WebSocket.
+//! The transport of a client connection: TCP, TLS or WebSocket.
 //!
-//! Buffers exist only while something is read or written, so that an idle client costs little
-//! memory.
+//! Buffers exist only during a read or write, so that an idle client uses little memory.
 
 use std::io;
 use std::pin::Pin;
@@ -15,10 +14,10 @@ use tokio_rustls::server::TlsStream;
 
 use super::stream::Transport;
 
-/// Bytes that are read at a time.
+/// The size of the read buffer, in bytes.
 const READ: usize = 4096;
 
-/// The messages of a WebSocket, whose HTTP connection another thread holds.
+/// The channels of a WebSocket, whose HTTP connection is owned by another thread.
 #[derive(Debug)]
 pub struct Messages {
     pub incoming: mpsc::Receiver<Bytes>,
@@ -41,8 +40,7 @@ impl Wire {
         }
     }
 
-    /// The next bytes, or the next message; `None` at the end. Nothing is lost if this is not
-    /// awaited to the end.
+    /// The next bytes or WebSocket message, or `None` at the end of input. Cancel safe.
     pub async fn read(&mut self) -> io::Result<Option<Bytes>> {
         match self {
             Self::Tcp(socket) => read(socket).await,
@@ -52,8 +50,8 @@ impl Wire {
         }
     }
 
-    /// Writes `text` from `written` on, and counts what is written, so that it can go on after it
-    /// was not awaited to the end.
+    /// Writes `text` from the offset `written` and advances that offset, so that the write can
+    /// continue after it was cancelled.
     pub async fn write(&mut self, text: &mut String, written: &mut usize) -> io::Result<()> {
         match self {
             Self::Tcp(socket) => write(socket, text, written).await,
@@ -68,7 +66,7 @@ impl Wire {
         }
     }
 
-    /// Says that nothing more comes. Errors do not matter any more.
+    /// Shuts down the write side, ignoring errors.
     pub async fn shutdown(&mut self) {
         let _ = match self {
             Self::Tcp(socket) => socket.shutdown().await,

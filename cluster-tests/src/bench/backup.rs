@@ -1,4 +1,4 @@
-//! Backups of a large node: time, memory, and what they cost those who write meanwhile.
+//! Benchmarks backups of a large node: time, memory, and the effect on concurrent writes.
 
 use std::path::Path;
 use std::process::{Child, Command as Process, Stdio};
@@ -25,7 +25,6 @@ use crate::node::{DOMAIN, Node, binary};
 const TOGETHER: usize = 256;
 const CONNECTIONS: usize = 64;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let (data, file) = (room.path().join("data"), room.path().join("backup"));
@@ -34,7 +33,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     let size = format!("{} users, {} messages", plan.many, plan.messages);
     let node = Node::start_on(&data);
     let before = mebibytes(node.pid(), "VmRSS");
-    // Makes the peak start from here.
+    // Resets the peak resident set size.
     let _ = std::fs::write(format!("/proc/{}/clear_refs", node.pid()), "5");
     let (time, memory) = watched(back_up(&data, &file));
     let extra = mebibytes(node.pid(), "VmHWM") - before;
@@ -68,7 +67,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     writes_meanwhile(plan, &node, table);
 }
 
-/// Writes with and without a backup that is being made, in turns.
+/// Alternately measures writes with and without a running backup.
 fn writes_meanwhile(plan: &Plan, node: &Node, table: &mut Table) {
     writes::prepare(node);
     let mut load = Load::open(node.server(), CONNECTIONS, writes::property(0));
@@ -105,7 +104,7 @@ fn back_up(data: &Path, file: &Path) -> Child {
     hearth(&["backup", "--data-dir"], data, file)
 }
 
-/// How long a process takes in seconds, and how much memory in MiB.
+/// Waits for a process. Returns its run time in seconds and its peak memory in MiB.
 pub fn watched(mut process: Child) -> (f64, f64) {
     let (since, mut memory) = (Instant::now(), 0_f64);
     loop {
@@ -119,7 +118,7 @@ pub fn watched(mut process: Child) -> (f64, f64) {
     }
 }
 
-/// Two clients that talk to each other, without a connection.
+/// Archives a conversation between two sessions, without real connections.
 async fn talk(log: &Log, messages: usize) {
     let node = Uuid::new_v4();
     let up = Nodes::Up {

@@ -1,4 +1,4 @@
-//! What a node that catches up costs the rest of its cluster.
+//! Measures how a node that catches up affects the throughput of its cluster.
 
 use std::io::Write;
 use std::time::{Duration, Instant};
@@ -23,11 +23,11 @@ pub fn prepare(three: &Three) {
     }
 }
 
-/// The core of a node that catches up; the others, and the load, keep to the first. A node has a
-/// machine of its own.
+/// The core for the node that catches up, as if it had its own machine. The other nodes and the
+/// load are pinned to the first core.
 const OWN_CORE: &str = "1";
 
-/// A node that was away catches up while the others are under load.
+/// A node that was down catches up while the others are under load.
 pub fn catch_up(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let mut three = Three::start(room.path());
@@ -71,25 +71,25 @@ pub fn catch_up(plan: &Plan, table: &mut Table) {
     });
     keep_to(&cores, &three);
     let kept: Vec<f64> = back.1.iter().map(|rate| rate / alone).collect();
-    eprintln!("kept, second by second: {kept:.2?}");
+    eprintln!("relative throughput per second: {kept:.2?}");
     let (all, least) = (
         kept.iter().sum::<f64>() / kept.len() as f64,
         kept.iter().copied().fold(f64::INFINITY, f64::min),
     );
     table.figure(
-        &format!("a node that missed {written} entries is back after"),
+        &format!("a node that missed {written} entries catches up in"),
         back.0.as_secs_f64(),
         " s",
         Target::None,
     );
     table.figure(
-        "what the others keep meanwhile of the rate of the two",
+        "relative throughput of the other two nodes during catch-up",
         all,
         "",
         Target::AtLeast(0.8),
     );
     table.figure(
-        "the same, in the worst second of them",
+        "the same, in the worst second",
         least,
         "",
         Target::None,

@@ -13,7 +13,7 @@ use actix_web::{App, HttpRequest, HttpResponse, HttpServer, web};
 
 use crate::xmpp::{PASSWORD, user};
 
-/// How long a process may take to serve.
+/// How long a process may take to start listening.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// A process that is killed when dropped.
@@ -24,12 +24,12 @@ pub struct Contender {
 }
 
 impl Contender {
-    /// This process, which serves at `address`.
+    /// Wraps a process that serves at `address`.
     pub fn of(process: Child, address: String) -> Self {
         Self { process, address }
     }
 
-    /// Its address and its process.
+    /// Its address and process id.
     pub fn server(&self) -> (&str, u32) {
         (&self.address, self.process.id())
     }
@@ -47,8 +47,8 @@ fn free_address() -> String {
     listener.local_addr().expect("its address").to_string()
 }
 
-/// Prosody with the accounts of a benchmark, and where it serves TLS; `None` where it is not
-/// installed. It gets the certificate of a node of Hearth, whose data is in `node`.
+/// Starts Prosody with the benchmark accounts and returns its TLS address; `None` if it is not
+/// installed. It uses the certificate in `node`, a Hearth data directory.
 pub fn prosody(room: &Path, node: &Path, accounts: usize) -> Option<(Contender, SocketAddr)> {
     let data = room.join("example%2eorg/accounts");
     fs::create_dir_all(&data).expect("a directory");
@@ -116,8 +116,8 @@ pub fn bare(body: &str) -> Contender {
     }
 }
 
-/// Is the bare server: actix-web with one worker per core and a handler that only answers, with the
-/// headers that Hearth has.
+/// Runs the baseline server: actix-web with one worker per core and a handler that returns a fixed
+/// body with the same headers as Hearth.
 pub fn serve_bare(body: &str) {
     let body = Bytes::copy_from_slice(body.as_bytes());
     let workers = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);

@@ -1,4 +1,4 @@
-//! Creating users, against the password hash alone.
+//! Compares the rate of user creation with that of password hashing alone.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,7 +17,6 @@ use crate::rest::BASE;
 
 const CONNECTIONS: usize = 16;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let node = Node::start_on(&room.path().join("data"));
@@ -53,7 +52,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     );
 }
 
-/// Hashes on every core for so long.
+/// Hashes passwords on every core for `span`.
 fn hash(span: Duration) -> Slice {
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let begin = Instant::now();

@@ -1,4 +1,4 @@
-//! Measures logins with one request and a token (XEP-0388, XEP-0484) beside those with SCRAM.
+//! Compares SASL2 logins with a FAST token (XEP-0388, XEP-0484) with SCRAM logins.
 
 use std::io;
 
@@ -11,10 +11,9 @@ use super::usage::Usage;
 use super::xmpp::{Measured, create_users, runtime, unlimited};
 use crate::xmpp::{Client, PASSWORD, Server, header, user};
 
-/// How many log in, one after another.
+/// The number of sequential logins.
 const DEVICES: usize = 500;
 
-/// See the module.
 pub fn measure(table: &mut Table) {
     let room = super::room();
     let node = unlimited(&room.path().join("hearth"));
@@ -32,12 +31,11 @@ pub fn measure(table: &mut Table) {
         let what = format!("a login with a token: {what}");
         table.pair(&what, unit, token, Some(("SCRAM", scram)), Target::None);
     };
-    row("processor", "ms", [scram.0, token.0]);
+    row("CPU", "ms", [scram.0, token.0]);
     row("round trips after TLS", "", [scram.1, token.1]);
 }
 
-/// Milliseconds of processor for each login, and how often a client waits. Without tokens they log in
-/// with SCRAM.
+/// Returns the CPU milliseconds and the round trips per login. Without tokens, clients use SCRAM.
 async fn cost(measured: &Measured, tokens: &[String]) -> (f64, f64) {
     let used = Usage::of(measured.pid);
     let mut clients = Vec::new();
@@ -52,7 +50,7 @@ async fn cost(measured: &Measured, tokens: &[String]) -> (f64, f64) {
         clients.push(client.expect("a login"));
     }
     let used = Usage::of(measured.pid) - used;
-    // The last time is for its own presence.
+    // The last round trip is for the client's own presence.
     let waits = clients.first().map_or(0, |client| client.waits - 1);
     (used.cpu as f64 / 1000.0 / DEVICES as f64, waits.into())
 }

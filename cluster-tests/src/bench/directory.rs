@@ -1,5 +1,5 @@
-//! Takes over the people of a large company from OpenLDAP, looks again when nothing has changed, and
-//! logs them in.
+//! Benchmarks LDAP against OpenLDAP: the first sync of a large directory, a sync without changes,
+//! and logins.
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,18 +18,17 @@ use super::xmpp::{Measured, runtime};
 use crate::node::Node;
 use crate::xmpp::{Client, PASSWORD};
 
-/// The most people of a company.
+/// The maximum number of users.
 const PEOPLE: usize = 100_000;
-/// How the directory hashes passwords: in the cheapest way that it has, and in the safest.
+/// The directory's password hash schemes: its cheapest and its strongest.
 const SCHEMES: [&str; 2] = ["SSHA", "ARGON2"];
-/// How many people log in at once, and how many in one turn.
+/// Concurrent logins, and logins per round.
 const LOADS: [(usize, usize); 2] = [(1, 32), (64, 384)];
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     if !Path::new(slapd::PROGRAM).exists() {
-        return table.note("directory", "left out: slapd is not here");
+        return table.note("directory", "skipped: slapd is not installed");
     }
     let logging_in = LOADS.iter().map(|(_, turn)| turn * plan.rounds).sum();
     let people = plan.many.min(PEOPLE).max(logging_in);
@@ -73,16 +72,16 @@ fn renewals(node: &Node, people: usize, directory: &str, table: &mut Table) {
     let mut row = |what: &str, seconds, target| {
         table.figure(&format!("{directory}: {what}"), seconds, " s", target);
     };
-    let what = format!("{people} people taken over");
+    let what = format!("{people} users imported");
     row(&what, renew(), Target::AtMost(120.0));
     let before = Usage::of(node.pid());
-    row("a renewal without changes", renew(), Target::None);
+    row("a sync without changes", renew(), Target::None);
     let used = (Usage::of(node.pid()) - before).cpu as f64 / 1e6;
-    row("its processor time", used, Target::AtMost(10.0));
+    row("its CPU time", used, Target::AtMost(10.0));
 }
 
-/// Whole logins of XMPP clients, beside the binds alone that they need. At the first login of a person
-/// the node makes the keys that count while the directory is down.
+/// Compares full XMPP logins with the LDAP binds alone. At a user's first login the node derives
+/// the SCRAM credentials that it uses during directory outages.
 async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table: &mut Table) {
     let server = Measured::node(node).server;
     let log_in = move |number| {
@@ -130,7 +129,7 @@ async fn logins(plan: &Plan, node: &Node, slapd: &Slapd, directory: &str, table:
     }
 }
 
-/// Has each of these people do something, and notes what the process has used for it.
+/// Runs `work` for each of these users, and records the resource usage of the process.
 async fn turn<F: Future<Output = ()> + Send>(
     pid: u32,
     people: &Range<usize>,

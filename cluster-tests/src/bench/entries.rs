@@ -163,7 +163,7 @@ impl User<'_> {
     }
 }
 
-/// What a process uses from one moment on.
+/// Measures a process's CPU time and peak memory from a starting point.
 struct Meter {
     pid: u32,
     cpu_ns: BTreeMap<OsString, u64>,
@@ -182,7 +182,7 @@ impl Meter {
         }
     }
 
-    /// Waits first for what the node does after it has answered.
+    /// First waits for the work that the node does after responding.
     async fn report(self, what: &str, table: &mut Table) {
         sleep(Duration::from_millis(300)).await;
         let used = |(thread, ns): (OsString, u64)| {
@@ -205,7 +205,8 @@ impl Meter {
     }
 }
 
-/// More exact than [`super::usage::Usage`]. It is by thread, because idle threads end at any time.
+/// More precise than [`super::usage::Usage`]. It is per thread, because idle threads can exit at
+/// any time.
 fn cpu_ns(pid: u32) -> BTreeMap<OsString, u64> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).expect("the process runs");
     let of_thread = |thread: fs::DirEntry| {

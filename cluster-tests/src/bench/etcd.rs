@@ -51,7 +51,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     }
 }
 
-/// Starts three members with etcd's default settings and their data below `room`.
+/// Starts three members with etcd's default settings and their data in `dir`.
 fn start_etcd(tools: &Path, room: &Path) -> [Contender; 3] {
     let peers = [0, 1, 2].map(|_| format!("http://{}", free()));
     let cluster = [0, 1, 2].map(|n| format!("n{n}={}", peers[n])).join(",");

@@ -1,4 +1,4 @@
-//! Measures the failure of a leader, and whether a loaded cluster keeps its leader.
+//! Measures leader failover, and whether a cluster under load keeps its leader.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -15,13 +15,13 @@ use crate::rest::BASE;
 
 /// How often the leader fails.
 const TIMES: usize = 20;
-/// How long another node is watched after that: longer than it takes until a silent node is
-/// declared down.
+/// How long a surviving node is observed after the failure: longer than it takes to declare an
+/// unresponsive node down.
 const WATCHED: Duration = Duration::from_secs(7);
 /// How long a cluster is loaded.
 const LOADED: Duration = Duration::from_secs(60);
 
-/// Sessions of each user on a crowded node.
+/// Sessions per user on a node with many sessions.
 pub const EACH: usize = 10;
 
 /// What happens to the leader.
@@ -42,7 +42,7 @@ struct Seen {
     listed: f64,
 }
 
-/// Makes the leader fail again and again while another node writes.
+/// Makes the leader fail repeatedly while a client writes through another node.
 pub fn measure(failure: Failure, table: &mut Table) {
     let room = super::room();
     let mut three = Three::start(room.path());
@@ -136,7 +136,7 @@ fn listed(node: &Node) -> Option<usize> {
     (answer.status == 200).then(|| answer.value()["clusterNodes"].as_array().map(Vec::len))?
 }
 
-/// Does this while a client writes at this address.
+/// Runs `work` while a client writes to this address.
 fn while_writing(address: &str, work: impl FnOnce()) -> (Duration, usize) {
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -148,8 +148,8 @@ fn while_writing(address: &str, work: impl FnOnce()) -> (Duration, usize) {
     })
 }
 
-/// Writes on one connection until told to stop: the longest time between two successes, and how
-/// many writes failed.
+/// Writes on one connection until `stop` is set. Returns the longest time between two successes and
+/// the number of failed writes.
 fn write(address: &str, stop: &AtomicBool) -> (Duration, usize) {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -176,7 +176,7 @@ fn write(address: &str, stop: &AtomicBool) -> (Duration, usize) {
     })
 }
 
-/// Kills a node with so many sessions, each of which ends by the log.
+/// Kills a node with `count` sessions, each of which is closed through the Raft log.
 pub fn crowd(count: usize, table: &mut Table) {
     let room = super::room();
     let mut three = Three::start(room.path());
@@ -202,7 +202,7 @@ pub fn crowd(count: usize, table: &mut Table) {
     let mut row = |name: &str, value: f64, unit, target| {
         table.figure(&format!("{what}: {name}"), value, unit, target);
     };
-    row("all have ended", gone.as_secs_f64(), " s", Target::None);
+    row("all sessions closed", gone.as_secs_f64(), " s", Target::None);
     let gap = gap.as_secs_f64() * 1000.0;
     row("longest gap", gap, " ms", Target::AtMost(1000.0));
     row("failed writes", errors as f64, "", Target::AtMost(0.0));
@@ -214,7 +214,7 @@ pub fn sessions(node: &Node) -> Option<u64> {
     counts.value()["clusterSessions"].as_u64()
 }
 
-/// A cluster that has more to do than its cores can keeps its leader.
+/// Checks that a cluster with overloaded CPUs keeps its leader.
 pub fn steady(table: &mut Table) {
     let room = super::room();
     let three = Three::start(room.path());

@@ -1,6 +1,6 @@
-//! Uploads and downloads of large files, beside nginx with the same certificate.
+//! Compares uploads and downloads of large files with nginx, using the same certificate.
 //!
-//! The client is curl. nginx does not wait for the disk, and a node does.
+//! The client is curl. A node syncs uploads to disk; nginx does not.
 
 use std::fs;
 use std::net::{TcpListener, TcpStream};
@@ -16,7 +16,7 @@ use super::xmpp::{Measured, create_users, runtime};
 use crate::node::{DOMAIN, Node};
 use crate::xmpp::Client;
 
-/// The largest file that nodes take by default.
+/// The default maximum file size.
 const SIZE: usize = 50 << 20;
 const LISTENER: &str = "[files]\nlisten = \"127.0.0.1:0\"\n";
 
@@ -43,7 +43,6 @@ impl Server<'_> {
     }
 }
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let (node, file) = (Node::configured(LISTENER), room.path().join("file"));
@@ -89,7 +88,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     }
 }
 
-/// From the median of the times.
+/// The throughput in MiB/s, from the median time.
 fn rate(times: &[f64]) -> Option<f64> {
     let mut times = times.to_vec();
     times.sort_by(f64::total_cmp);
@@ -97,7 +96,7 @@ fn rate(times: &[f64]) -> Option<f64> {
     Some((SIZE >> 20) as f64 / median)
 }
 
-/// The path of a new file, and the header that allows to send it.
+/// Requests an upload slot. Returns its path and the header that authorizes the upload.
 fn slot(node: &Node) -> (String, String) {
     let server = Measured::node(node).server;
     let answer = runtime().block_on(async {
@@ -119,7 +118,7 @@ fn slot(node: &Node) -> (String, String) {
     (format!("/{path}"), format!("Authorization: Bearer {token}"))
 }
 
-/// nginx with the certificate of a node; `None` where it is not installed.
+/// Starts nginx with a node's certificate; `None` if it is not installed.
 fn nginx(room: &Path, node: &Path) -> Option<(Contender, u16)> {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let port = listener.local_addr().expect("its address").port();

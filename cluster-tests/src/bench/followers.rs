@@ -1,4 +1,4 @@
-//! Measures the feed of changes: how soon a thousand readers at one node have an event.
+//! Measures change feed latency: how soon an event reaches a thousand readers on one node.
 
 use std::sync::mpsc;
 use std::thread;
@@ -14,7 +14,6 @@ const EVENTS: usize = 20;
 /// Each reader has a thread, which only waits.
 const STACK: usize = 128 * 1024;
 
-/// See the module.
 pub fn measure(table: &mut Table) {
     let folder = super::room();
     let node = unlimited(&folder.path().join("data"));
@@ -28,7 +27,7 @@ pub fn measure(table: &mut Table) {
         let read = move || {
             for _ in 0..EVENTS {
                 stream.until("users.updated");
-                told.send(()).expect("somebody counts");
+                told.send(()).expect("the receiver is alive");
             }
         };
         let reader = thread::Builder::new().stack_size(STACK).spawn(read);
@@ -43,6 +42,6 @@ pub fn measure(table: &mut Table) {
         since.elapsed().as_secs_f64() * 1000.0
     });
     let all = median(times.collect());
-    let what = format!("a change is known to {READERS} readers");
+    let what = format!("a change reaches {READERS} readers");
     table.figure(&what, all, " ms", Target::AtMost(100.0));
 }

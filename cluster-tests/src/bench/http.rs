@@ -1,5 +1,4 @@
-//! A small HTTP/1.1 client that keeps its connection: just enough to load a server without costing
-//! much itself.
+//! A minimal keep-alive HTTP/1.1 client that loads a server with little overhead of its own.
 
 use std::io;
 
@@ -14,7 +13,7 @@ pub struct Connection {
     buffer: Vec<u8>,
 }
 
-/// An answer: its status, and how long its head and body are.
+/// A response's status and the lengths of its head and body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer {
     /// HTTP status.
@@ -41,21 +40,21 @@ impl Connection {
         })
     }
 
-    /// Sends a whole request and reads the whole answer, of which nothing but the size is told.
+    /// Sends a request and reads the whole response, returning only its status and size.
     pub async fn ask(&mut self, request: &[u8]) -> io::Result<Answer> {
         let answer = self.exchange(request).await?;
         self.buffer.drain(..answer.head + answer.body);
         Ok(answer)
     }
 
-    /// Sends a whole request and gives the whole answer.
+    /// Sends a request and returns the whole response.
     pub async fn fetch(&mut self, request: &[u8]) -> io::Result<Response> {
         let answer = self.exchange(request).await?;
         let bytes: Vec<u8> = self.buffer.drain(..answer.head + answer.body).collect();
         parse(&bytes, false).ok_or_else(|| io::Error::other("not an HTTP answer"))
     }
 
-    /// Sends a request and reads until the whole answer is in the buffer.
+    /// Sends a request and reads until the whole response is in the buffer.
     async fn exchange(&mut self, request: &[u8]) -> io::Result<Answer> {
         self.stream.write_all(request).await?;
         let (status, head, body) = loop {
@@ -114,7 +113,7 @@ impl Connection {
     }
 }
 
-/// Status, length of the head, and kind of body, once the head is whole.
+/// The status, head length and kind of body, once the head is complete.
 fn head(buffer: &[u8]) -> io::Result<Option<(u16, usize, Body)>> {
     let Some(end) = buffer.windows(4).position(|four| four == b"\r\n\r\n") else {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! Creates many users by one job, while somebody else reads.
+//! Creates many users in one job while another client reads.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -12,12 +12,11 @@ use super::backup::{hearth, watched};
 use super::table::{Table, Target};
 use crate::node::Node;
 
-/// The most users.
+/// The maximum number of users.
 const USERS: usize = 100_000;
 /// The pause between two reads.
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let users = plan.many.min(USERS);
     let room = super::room();
@@ -30,7 +29,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
         let command = hearth(&["job", "create", "--data-dir"], &data, &lines);
         let (time, _) = watched(command);
         is_over.store(true, Ordering::Relaxed);
-        (time, others.join().expect("somebody who reads"))
+        (time, others.join().expect("the reader thread finishes"))
     });
     // 300 s for all of them.
     let most = 300.0 * users as f64 / USERS as f64;
@@ -42,7 +41,8 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     }
 }
 
-/// The median time of a read, of a hundred and then as long as `goes_on` says.
+/// The median read latency in milliseconds, over 100 reads and then for as long as `keep_going`
+/// returns true.
 fn reads(node: &Node, goes_on: impl Fn() -> bool) -> f64 {
     let (client, mut times) = (node.client(), Vec::new());
     while times.len() < 100 || goes_on() {

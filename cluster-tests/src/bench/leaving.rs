@@ -1,4 +1,4 @@
-//! Stops a node with thousands of clients that can resume their sessions. Other nodes take these.
+//! Stops a node with thousands of resumable sessions, which the other nodes take over.
 
 use std::time::Instant;
 
@@ -8,7 +8,7 @@ use super::three::Three;
 use super::xmpp::{Measured, create_users, log_in, runtime};
 use crate::xmpp::Client;
 
-/// None of the clients comes back by itself.
+/// None of the clients reconnects on its own.
 pub fn measure(count: usize, table: &mut Table) {
     let room = super::room();
     let mut three = Three::start(room.path());
@@ -35,7 +35,7 @@ pub fn measure(count: usize, table: &mut Table) {
     let other = Measured::node(three.node(leader)).server;
     runtime.block_on(async {
         let mut client = Client::connect(&other, people - 1).await.expect("a login");
-        client.resume(&last).await.expect("the session goes on");
+        client.resume(&last).await.expect("the session resumes");
     });
     let what = format!("a node with {} sessions stops", clients.len());
     table.figure(&what, time, " s", Target::None);

@@ -1,10 +1,10 @@
-//! Lists, asked for again and again on one kept-alive connection, as programs do.
+//! Requests lists repeatedly on one keep-alive connection, as API clients do.
 //!
-//! Only such a connection shows an answer whose last piece waits for the client's delayed
-//! acknowledgement. A new connection for each request hides it.
+//! Only such a connection reveals a response whose last chunk waits for the client's delayed ACK. A
+//! new connection for each request hides it.
 //!
-//! `OPENFIRE` can have the address of a new Openfire, and `OPENFIRE_SECRET` the secret of its API. It
-//! gets the same users and rooms, and keeps them.
+//! Optionally, `OPENFIRE` is the address of a fresh Openfire and `OPENFIRE_SECRET` its API secret.
+//! The same users and rooms are created there and not removed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,12 +24,11 @@ const LISTS: [(&str, &str); 3] = [
     ("10,000 users", "/users"),
     ("1,000 rooms", "/chatrooms?type=all"),
 ];
-/// How many times Openfire's rate is wanted.
+/// The target, as a multiple of Openfire's rate.
 const TIMES: f64 = 5.0;
-/// How long Java gets to compile what a list needs, and Openfire to fill its caches.
+/// Time for the JVM to JIT-compile the code for a list, and for Openfire to fill its caches.
 const WARM_UP: Duration = Duration::from_secs(15);
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let node = Node::start_on(room.path());
@@ -48,7 +47,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
                 table.alone(&what, own);
                 continue;
             };
-            // Its process is not known.
+            // Openfire's process id is unknown.
             let mut other = ask((address, 0), secret, path, format);
             other.run(WARM_UP);
             let [own, other] = interleave([own(), other], plan.rounds);

@@ -1,4 +1,5 @@
-//! Closed-loop load: each connection sends its next request when it has the answer to the last one.
+//! Closed-loop load: each connection sends its next request when it has the response to the last
+//! one.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,10 +11,10 @@ use super::http::Connection;
 use super::stats::{Slice, Summary};
 use super::usage::Usage;
 
-/// Makes the `n`th request of a connection.
+/// Builds the `n`th request of a connection.
 pub type Make = Arc<dyn Fn(usize, u64) -> Vec<u8> + Send + Sync>;
 
-/// How long a load runs before anything counts.
+/// How long a load runs before measuring starts.
 pub const WARM_UP: Duration = Duration::from_secs(1);
 /// How long one slice of a load takes.
 pub const SLICE: Duration = Duration::from_secs(1);
@@ -33,7 +34,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Connects to a server, given its address and its process.
+    /// Connects to a server, given its address and process id.
     pub fn open((address, pid): (&str, u32), connections: usize, make: Make) -> Self {
         let runtime = Builder::new_current_thread()
             .enable_all()
@@ -59,7 +60,7 @@ impl Load {
         }
     }
 
-    /// Loads the server for so long. Every answer must be a success.
+    /// Loads the server for `span`. Every response must be a success.
     pub fn run(&mut self, span: Duration) -> Slice {
         let (clients, make, pid) = (
             std::mem::take(&mut self.clients),
@@ -125,7 +126,7 @@ impl Generator for Load {
     }
 }
 
-/// Runs the loads in turns and gives what each came to.
+/// Runs the loads alternately and returns a summary of each.
 pub fn interleave<const N: usize>(mut loads: [impl Generator; N], rounds: usize) -> [Summary; N] {
     for load in &mut loads {
         load.slice(WARM_UP);

@@ -32,7 +32,6 @@ const LISTED: usize = 100_000;
 /// Users per log entry while filling.
 const BATCH: usize = 1000;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let (few, many) = (room.path().join("few"), room.path().join("many"));
@@ -91,7 +90,7 @@ fn console(node: &Node, users: usize, table: &mut Table) {
     for (what, page) in [
         ("first page", "users"),
         ("a page in the middle", "users?after=user0500000"),
-        ("a search by the beginning of a name", "users?find=user04"),
+        ("a search by name prefix", "users?find=user04"),
     ] {
         browser.page(page);
         let begin = Instant::now();
@@ -101,13 +100,13 @@ fn console(node: &Node, users: usize, table: &mut Table) {
     }
 }
 
-/// Listing: when the first byte comes, and how much memory it takes on top.
+/// Measures listing users: time to first byte and additional memory.
 fn list(dir: &Path, table: &mut Table) {
     fill(dir, LISTED);
     let node = Node::start_on(dir);
     let _ = node.client().get("/users/admin");
     let before = mebibytes(node.pid(), "VmRSS");
-    // Makes the peak start from here.
+    // Resets the peak resident set size.
     let _ = fs::write(format!("/proc/{}/clear_refs", node.pid()), "5");
     let mut stream = TcpStream::connect(&node.address).expect("it listens");
     let begin = Instant::now();
@@ -162,8 +161,8 @@ pub fn mebibytes(pid: u32, what: &str) -> f64 {
     digits.parse::<f64>().expect("a number") / 1024.0
 }
 
-/// Makes a data directory with so many users, through the log as any write goes, but with verifiers
-/// that nothing was hashed for.
+/// Creates a data directory with this many users. They are written through the Raft log, but with
+/// fake verifiers to avoid hashing.
 pub fn fill(dir: &Path, users: usize) {
     written(dir, async |log| {
         for first in (0..users).step_by(BATCH) {
@@ -180,7 +179,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// Writes what the state must take, and waits until it is applied.
+    /// Writes a command that must be accepted, and waits until it is applied.
     pub async fn write(&self, command: Command) -> Reply {
         let proposal = Proposal {
             id: Some(RequestId(Uuid::new_v4())),
@@ -201,10 +200,10 @@ impl Log {
     }
 }
 
-/// Writes to the log of a data directory, which is made if there is none.
+/// Writes to the log of a data directory, creating the directory if necessary.
 pub fn written(dir: &Path, write: impl AsyncFnOnce(&Log)) {
     if !dir.exists() {
-        // The first start is the real one: administrator, secret, domain.
+        // A real first start sets up the administrator, the secret and the domain.
         assert!(Node::start_on(dir).stop().success());
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()

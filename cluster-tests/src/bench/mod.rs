@@ -1,7 +1,7 @@
-//! Measures the real binary against others on the same machine, in the same run, in turns.
+//! Benchmarks the real binary against baselines on the same machine, interleaved in one run.
 //!
-//! Absolute figures say as much about the machine as about the programs; ratios of medians over
-//! interleaved slices say more. Everything is printed, also what falls short.
+//! Absolute figures depend on the machine as much as on the programs; ratios of medians over
+//! interleaved slices are more meaningful. All results are printed, including missed targets.
 
 mod backup;
 mod cluster;
@@ -43,7 +43,7 @@ use table::Table;
 /// What to measure.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The measures by name; empty is all of one node.
+    /// The benchmarks to run, by name. Empty means the default single-node set.
     pub only: Vec<String>,
     /// Users in the large directory.
     pub many: usize,
@@ -67,7 +67,7 @@ impl Plan {
     }
 }
 
-/// Where data directories of a run live: beside the build, so on the same disk as everything else.
+/// Creates a directory for a run's data next to the build, so that it is on the same disk.
 pub fn room() -> tempfile::TempDir {
     let beside = std::env::current_exe()
         .ok()

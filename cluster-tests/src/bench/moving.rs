@@ -1,4 +1,4 @@
-//! Moves in companies from dumps of Openfire: how long it takes, and how much memory.
+//! Measures the time and memory of migrating from Openfire database dumps.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -10,17 +10,16 @@ use super::million::mebibytes;
 use super::table::{Table, Target};
 use crate::node::{DOMAIN, Node};
 
-/// The most accounts of a company.
+/// The maximum number of accounts.
 const ACCOUNTS: usize = 100_000;
-/// Contacts of each on both sides.
+/// Each roster has this many preceding and this many following accounts.
 const CONTACTS: usize = 5;
 const ROOMS: usize = 1_000;
-/// A picture of this size in Base64.
+/// The size of an avatar in Base64.
 const PICTURE: usize = 4_096;
 /// 2026-01-01 in milliseconds.
 const TIME: u64 = 1_767_225_600_000;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let accounts = plan.many.min(ACCOUNTS);
     let room = super::room();
@@ -39,7 +38,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
             Target::None,
         );
         table.figure(
-            &format!("import of {what}: more memory of the node"),
+            &format!("import of {what}: extra memory of the node"),
             more,
             " MiB",
             Target::None,
@@ -63,7 +62,7 @@ pub fn measure(plan: &Plan, table: &mut Table) {
         },
     );
     move_in(
-        &format!("pictures and keys of OMEMO of {accounts}"),
+        &format!("avatars and OMEMO keys of {accounts}"),
         Target::None,
         &|dump| {
             people(dump, accounts)?;
@@ -180,7 +179,7 @@ fn archive(dump: &mut Dump, messages: usize) -> io::Result<()> {
     })
 }
 
-/// What Conversations publishes: a picture, and the keys of one device.
+/// The PEP items that Conversations publishes: an avatar and the OMEMO keys of one device.
 fn published(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     let picture = "iVBORw0KGgoA".repeat(PICTURE / 12);
     let key = "BWJsYWNrIHRlYSBhbmQgYmlzY3VpdHM7IGEga2V5".repeat(2);
@@ -220,7 +219,8 @@ fn published(dump: &mut Dump, accounts: usize) -> io::Result<()> {
     copy(dump, table, |dump| {
         for jid in (0..accounts).map(|number| format!("{}@{DOMAIN}", name(number))) {
             for (node, payload) in &items {
-                // Openfire names the client. Without one it would be private storage.
+                // Openfire stores the publisher's full JID. Without a resource the item would be
+                // private storage.
                 writeln!(
                     dump,
                     "{jid}\t{node}\tcurrent\t{jid}/phone\t00{TIME}\t{payload}"

@@ -16,10 +16,9 @@ use crate::rest::BASE;
 const GROUPS: usize = 100_000;
 const LIMIT: usize = 1000;
 const RATIO_MAX: f64 = 3.0;
-/// CPU time is known to 10 ms, so each sample reads the list several times.
+/// CPU time has a resolution of 10 ms, so each sample reads the list several times.
 const READS_PER_SAMPLE: usize = 10;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let groups = plan.many.min(GROUPS);
     let room = super::room();

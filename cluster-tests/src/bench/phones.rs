@@ -1,5 +1,5 @@
-//! Measures what the owner of a phone notices: how soon it goes on at another node, and how often it is
-//! woken while its screen is dark.
+//! Measures what matters to mobile clients: the time to resume a stream on another node, and how
+//! often an inactive client is woken, with and without client state indication (XEP-0352).
 
 use std::time::{Duration, Instant};
 
@@ -12,15 +12,15 @@ use super::three::Three;
 use super::xmpp::{Measured, create_users, runtime};
 use crate::xmpp::{Client, Server};
 
-/// Rooms that the phone has entered.
+/// Rooms that the phone has joined.
 const ROOMS: usize = 10;
-/// How often it comes to another node.
+/// How often it resumes on another node.
 const RETURNS: usize = 30;
-/// What happens in the rooms in an hour: every other second something.
+/// Room events per hour: one every two seconds.
 const IN_AN_HOUR: usize = 1800;
-/// How much of that is tried: a part with the same proportions.
+/// How many events are actually sent. The result is scaled to an hour.
 const EVENTS: usize = 300;
-/// After this time nothing more comes because of an event.
+/// After this much silence, an event is considered fully delivered.
 const QUIET: Duration = Duration::from_millis(10);
 
 pub fn measure(table: &mut Table) {
@@ -68,7 +68,7 @@ async fn come_back(servers: &[Server]) -> Vec<f64> {
         let next = Client::connect(&servers[number % servers.len()], 0).await;
         phone = next.expect("a login");
         let begun = Instant::now();
-        phone.resume(&id).await.expect("the session goes on");
+        phone.resume(&id).await.expect("the session resumes");
         times.push(begun.elapsed().as_secs_f64() * 1000.0);
     }
     phone
@@ -78,8 +78,8 @@ async fn come_back(servers: &[Server]) -> Vec<f64> {
     times
 }
 
-/// What comes in an hour to a phone that nobody looks at: KiB, and how often something comes. The phone
-/// may say that nobody looks.
+/// Returns the KiB and the wake-ups per hour of an idle phone. With `uses_csi`, it declares itself
+/// inactive.
 async fn in_the_dark(server: &Server, says_so: bool) -> (f64, f64) {
     let mut phone = Client::log_in(server, 0).await.expect("a login");
     let mut other = Client::log_in(server, 1).await.expect("a login");
@@ -108,7 +108,7 @@ fn mark(number: usize) -> String {
     format!("e{number}.")
 }
 
-/// Of ten events one is a text, five are changes of presence, and four say that somebody writes.
+/// Of ten events, one is a message, five are presence changes and four are typing notifications.
 fn event(number: usize) -> String {
     let (room, mark) = (room(number / 10 % ROOMS), mark(number));
     let message =
@@ -122,7 +122,7 @@ fn event(number: usize) -> String {
     }
 }
 
-/// How many bytes come until nothing more does.
+/// Reads until the stream is quiet. Returns the number of bytes.
 async fn taken(phone: &mut Client) -> usize {
     while let Ok(more) = timeout(QUIET, phone.incoming.more()).await {
         more.expect("the stream is open");

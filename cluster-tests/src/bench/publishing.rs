@@ -1,5 +1,5 @@
-//! Measures publish-subscribe: how much three nodes take, what an event costs, and a login to
-//! contacts who publish.
+//! Measures PubSub and PEP: publish throughput on three nodes, the cost of a notification, and
+//! logins with contacts who publish.
 
 use std::io::Write;
 use std::net::TcpStream;
@@ -23,30 +23,29 @@ use crate::xmpp::{Client, Incoming, Server, find, user};
 
 const PUBSUB: &str = "http://jabber.org/protocol/pubsub";
 const SERVICE: &str = "pubsub.example.org";
-/// A node that each user has.
+/// A PEP node that each user has.
 const MOOD: &str = "http://jabber.org/protocol/mood";
 
-/// Users who publish at once,
+/// Concurrent publishers.
 const PUBLISHERS: usize = 240;
-/// how often each does,
+/// Items per publisher.
 const TIMES: usize = 250;
-/// and how many of these may be under way.
+/// The maximum number of requests in flight per publisher.
 const WINDOW: usize = 20;
-/// Subscribers of one node, what is published there, and how many people do so at once.
+/// Subscribers of one node, items published to it, and the numbers of concurrent publishers.
 const SUBSCRIBERS: usize = 300;
 const EVENTS: usize = 300;
 const AT_ONCE: [usize; 2] = [1, 30];
-/// Events that are so far apart reach each client alone.
+/// Events this far apart reach each client in separate writes.
 const APART: Duration = Duration::from_millis(50);
-/// About the bytes of such an event.
+/// The approximate size of such an event.
 const EVENT_BYTES: usize = 400;
-/// Contacts of somebody who logs in, and how often he does.
+/// Contacts of the user who logs in, and the number of logins.
 const CONTACTS: usize = 200;
 const LOGINS: usize = 20;
 /// How long everything may take to arrive.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// See the module.
 pub fn measure(table: &mut Table) {
     let folder = super::room();
     let three = Three::start(folder.path());
@@ -106,7 +105,7 @@ async fn publish(client: &mut Client, to: &str, node: &str, number: usize) {
     client.send(&stanza).await.expect("it is sent");
 }
 
-/// Waits until this text has come once more at least, and returns how often it has.
+/// Waits for at least one more occurrence of this text, and returns the number of occurrences.
 async fn heard(incoming: &mut Incoming, mark: &str) -> usize {
     let mut count = 0;
     loop {
@@ -123,7 +122,7 @@ async fn heard(incoming: &mut Incoming, mark: &str) -> usize {
     }
 }
 
-/// Publications a second, by users of all nodes.
+/// Publications per second, by users on all nodes.
 async fn publish_at(servers: &[Server]) -> f64 {
     let mut clients = Vec::new();
     for number in 0..PUBLISHERS {
@@ -148,7 +147,7 @@ async fn publish_at(servers: &[Server]) -> f64 {
     (PUBLISHERS * TIMES) as f64 / since.elapsed().as_secs_f64()
 }
 
-/// Microseconds of processor for each event that reaches a subscriber.
+/// CPU microseconds per event delivered to a subscriber.
 async fn spread(measured: &Measured, publishers: usize, apart: Duration) -> f64 {
     let mut clients = log_in(&measured.server, 0..SUBSCRIBERS).await;
     let to = format!(" to='{SERVICE}'");
@@ -184,8 +183,8 @@ async fn spread(measured: &Measured, publishers: usize, apart: Duration) -> f64 
     used.cpu as f64 / (EVENTS * SUBSCRIBERS) as f64
 }
 
-/// Microseconds of processor for each write to a socket whose other end waits for it. No server that
-/// tells each client at once can take less.
+/// CPU microseconds per write to a socket with a waiting reader: the lower bound for a server that
+/// notifies each client immediately.
 async fn write_alone() -> f64 {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = listener.local_addr().expect("its address");
@@ -213,7 +212,7 @@ async fn write_alone() -> f64 {
     used.expect("the loop ends") / (EVENTS * SUBSCRIBERS) as f64
 }
 
-/// Makes a user and the next ones each other's contacts. Returns the number of the user.
+/// Adds mutual subscriptions between a user and the following users. Returns the user's number.
 fn befriend(rest: &Rest, first: usize) -> usize {
     let add = |owner, contact| {
         let (owner, contact) = (user(owner), user(contact));
@@ -228,7 +227,7 @@ fn befriend(rest: &Rest, first: usize) -> usize {
     first
 }
 
-/// The presence of clients that want to hear of moods, and what its capabilities are called.
+/// The presence of a client that wants mood notifications, and its entity capabilities hash.
 fn interested() -> (String, String) {
     let features = format!("client/pc//bench<{MOOD}+notify<");
     let version = STANDARD.encode(Sha1::digest(features));
@@ -238,7 +237,7 @@ fn interested() -> (String, String) {
     (presence, version)
 }
 
-/// Tells the server what such clients want. It asks the first one.
+/// Answers the server's disco#info query for these capabilities, which only the first client gets.
 async fn introduce(measured: &Measured, number: usize) {
     let (presence, version) = interested();
     let mut client = Client::log_in(&measured.server, number)
@@ -256,8 +255,8 @@ async fn introduce(measured: &Measured, number: usize) {
     sleep(Duration::from_secs(1)).await;
 }
 
-/// Milliseconds from the beginning of a login until all events are there, as a median. The client
-/// says that it wants them.
+/// The median time in milliseconds from the start of a login until all events have arrived. The
+/// client advertises `+notify` for them.
 async fn arrive(measured: &Measured, number: usize, events: usize) -> f64 {
     let (presence, _) = interested();
     let mut times = Vec::new();

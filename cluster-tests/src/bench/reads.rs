@@ -1,4 +1,4 @@
-//! Reading one user, against a handler that only answers.
+//! Compares reading one user with a bare handler that returns a fixed body.
 
 use std::sync::Arc;
 
@@ -30,7 +30,6 @@ fn get() -> Vec<u8> {
     )
 }
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let node = Node::start_on(room.path());

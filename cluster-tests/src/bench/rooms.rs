@@ -1,5 +1,5 @@
-//! Measures chat rooms: what a delivery, a join and an occupant cost, and how long messages take
-//! through three nodes.
+//! Measures MUC: the cost of a delivery, a join and an occupant, and message latency across three
+//! nodes.
 
 use std::time::{Duration, Instant};
 
@@ -18,36 +18,36 @@ use super::xmpp::{Measured, arrived, create_users, log_in, runtime};
 use crate::xmpp::{Client, Incoming, Server};
 
 const MUC: &str = "http://jabber.org/protocol/muc";
-/// How many messages may be under way.
+/// The maximum number of messages in flight.
 const WINDOW: usize = 20;
-/// How often a client enters a room that is full of people.
+/// How often a client joins a populated room.
 const JOINS: usize = 20;
 /// How long everything may take to arrive.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// People in the room on three nodes,
+/// Occupants of the room on three nodes.
 const OCCUPANTS: usize = 100;
-/// how long they talk at each rate,
+/// How long messages are sent at each rate.
 const SPAN: Duration = Duration::from_secs(10);
-/// and what 99 of 100 deliveries may take, in milliseconds.
+/// The target for the 99th percentile of delivery latency, in milliseconds.
 const DELAY: f64 = 25.0;
 
 /// What a room costs.
 #[derive(Clone, Copy, Debug)]
 pub struct RoomCosts {
-    /// Microseconds of processor for each delivery.
+    /// CPU microseconds per delivery.
     pub delivery: f64,
-    /// Deliveries a second.
+    /// Deliveries per second.
     pub rate: f64,
-    /// Milliseconds until one more client has entered.
+    /// Milliseconds for one more client to join.
     pub join: f64,
 }
 
-/// People in a room who hear everything.
+/// A room whose occupants read everything that they receive.
 struct Meeting {
     room: String,
     since: Instant,
     outgoing: Vec<WriteHalf<TlsStream<TcpStream>>>,
-    /// How many microseconds messages were under way.
+    /// Message latencies in microseconds.
     heard: UnboundedReceiver<Vec<u32>>,
     _listening: JoinSet<()>,
 }
@@ -58,7 +58,7 @@ pub async fn enter(client: &mut Client, room: &str, nick: usize) {
     client.incoming.until("<subject").await.expect("it enters");
 }
 
-/// The first one inside opens the room to any number of others.
+/// The owner configures the room to admit any number of occupants.
 async fn accept(owner: &mut Client, room: &str) {
     let field = |name, value| format!("<field var='{name}'><value>{value}</value></field>");
     let fields = field("FORM_TYPE", "http://jabber.org/protocol/muc#roomconfig")
@@ -113,15 +113,15 @@ impl Meeting {
         speaker.flush().await.expect("it is sent");
     }
 
-    /// Waits until somebody has heard something.
+    /// Waits until an occupant has received messages, and returns their latencies.
     async fn hear(&mut self) -> Vec<u32> {
         let heard = timeout(PATIENCE, self.heard.recv()).await;
         heard.expect("everything arrives").expect("they listen")
     }
 }
 
-/// KiB for each of these clients when they are in one room. The server has to be new: memory that
-/// it has had before would not be seen.
+/// KiB per client when all are in one room. The server must be freshly started, or it would reuse
+/// memory that it has already allocated.
 pub async fn occupants(measured: &Measured, clients: Vec<Client>) -> f64 {
     let (people, held) = (clients.len() as f64, memory(measured.pid));
     let _meeting = Meeting::begin("crowd@conference.example.org", clients).await;
@@ -129,7 +129,8 @@ pub async fn occupants(measured: &Measured, clients: Vec<Client>) -> f64 {
     memory(measured.pid).saturating_sub(held) as f64 / people / 1024.0
 }
 
-/// Measures a room with so many people, of whom one speaks so often. The messages are archived.
+/// Measures a room with this many occupants, one of whom sends `messages` messages. They are
+/// archived.
 pub async fn meet(measured: &Measured, people: usize, messages: usize) -> RoomCosts {
     let room = format!("bench{people}@conference.example.org");
     let mut clients = log_in(&measured.server, 0..people + 1).await;
@@ -164,7 +165,7 @@ pub async fn meet(measured: &Measured, people: usize, messages: usize) -> RoomCo
     }
 }
 
-/// Measures the way of messages to a room whose people are on three nodes, at several rates.
+/// Measures message latency in a room whose occupants are on three nodes, at several rates.
 pub fn talk(table: &mut Table) {
     let folder = super::room();
     let three = Three::start(folder.path());
@@ -199,7 +200,7 @@ pub fn talk(table: &mut Table) {
     });
 }
 
-/// The median and the 99th percentile of the time that deliveries take, in milliseconds.
+/// The median and 99th percentile of delivery latency, in milliseconds.
 async fn at_rate(meeting: &mut Meeting, rate: u32) -> [f64; 2] {
     let count = rate as usize * SPAN.as_secs() as usize;
     let mut ticks = interval(Duration::from_secs(1) / rate);

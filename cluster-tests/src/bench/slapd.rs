@@ -1,4 +1,4 @@
-//! OpenLDAP's server, with the people of a benchmark.
+//! An OpenLDAP server with the benchmark users.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -25,13 +25,13 @@ pub struct Slapd {
     pub certificate: PathBuf,
 }
 
-/// The name of the entry of the user with this number.
+/// The DN of the user with this number.
 pub fn dn(number: usize) -> String {
     format!("uid={},{BASE}", user(number))
 }
 
 impl Slapd {
-    /// Starts it with people whose passwords are hashed by this scheme.
+    /// Starts it with users whose passwords are hashed with this scheme.
     pub fn start(room: &Path, people: usize, scheme: &str) -> io::Result<Self> {
         let run = |command: &str| {
             let mut words = command.split(' ');

@@ -9,7 +9,7 @@ use super::usage::Usage;
 pub struct Slice {
     /// One per request.
     pub latencies: Vec<u32>,
-    /// From the first request to the last answer.
+    /// From the first request to the last response.
     pub span: Duration,
     /// What the server used meanwhile.
     pub usage: Usage,
@@ -65,14 +65,13 @@ pub struct Summary {
     pub p50: u32,
     /// 99th percentile.
     pub p99: u32,
-    /// Processor time of the server per request, in microseconds.
+    /// The server's CPU time per request, in microseconds.
     pub cpu: f64,
-    /// How often a thread of the server went to sleep per request.
+    /// The server's voluntary context switches per request.
     pub sleeps: f64,
 }
 
 impl Summary {
-    /// Of these slices.
     pub fn of(slices: &[Slice]) -> Self {
         let rates = slices.iter().map(Slice::rate).collect();
         let mut latencies: Vec<u32> = slices
@@ -98,7 +97,6 @@ impl Summary {
     }
 }
 
-/// The middle one.
 pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);
     values.get(values.len() / 2).copied().unwrap_or(f64::NAN)

@@ -1,4 +1,4 @@
-//! The table at the end.
+//! The table of benchmark results.
 
 use std::fmt;
 
@@ -17,7 +17,7 @@ pub enum Target {
     AtLeast(f64),
     /// This or less.
     AtMost(f64),
-    /// Only told.
+    /// Reported without a target.
     None,
 }
 
@@ -52,7 +52,7 @@ impl Summary {
 }
 
 impl Table {
-    /// Two contenders and the ratio of what they did.
+    /// Two contenders and the ratio of their results.
     pub fn versus(
         &mut self,
         what: &str,
@@ -127,7 +127,7 @@ impl Table {
         ]);
     }
 
-    /// Something in words.
+    /// A row with free text.
     pub fn note(&mut self, what: &str, text: &str) {
         self.row([
             what.into(),
@@ -140,7 +140,7 @@ impl Table {
     }
 
     fn row(&mut self, row: [String; 6]) {
-        // Also at once, for whoever waits.
+        // Also printed immediately, to show progress.
         eprintln!("{}", row.join(" | "));
         self.rows.push(row);
     }
@@ -148,7 +148,7 @@ impl Table {
 
 impl fmt::Display for Table {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "| Measure | Hearth | Beside it | Ratio | Target | Met |")?;
+        writeln!(f, "| Measure | Hearth | Baseline | Ratio | Target | Met |")?;
         writeln!(f, "|---|---|---|---|---|---|")?;
         for row in &self.rows {
             writeln!(f, "| {} |", row.join(" | "))?;

@@ -30,20 +30,20 @@ pub fn free() -> String {
     listener.local_addr().expect("its address").to_string()
 }
 
-/// Asks again and again until there is an answer.
+/// Polls until `poll` returns a value.
 pub fn wait_for<T>(what: &str, mut ask: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
         if let Some(answer) = ask() {
             return answer;
         }
-        assert!(since.elapsed() < PATIENCE, "{what} does not come");
+        assert!(since.elapsed() < PATIENCE, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
 impl Three {
-    /// Starts them with their data below `room`. Leadership follows the senior quickly.
+    /// Starts the nodes with their data in `dir`. Leadership moves to the senior member quickly.
     pub fn start(room: &Path) -> Self {
         let addresses: Vec<String> = (0..3).map(|_| free()).collect();
         let config = room.join("three.toml");
@@ -59,7 +59,7 @@ impl Three {
             data,
             nodes: Vec::new(),
         };
-        // Each waits for the others, so they are started side by side.
+        // Each waits for the others, so they are started concurrently.
         three.nodes = std::thread::scope(|scope| {
             let started: Vec<_> = (0..3).map(|n| (three.command(n), &three.data[n])).collect();
             let started: Vec<_> = started
@@ -102,7 +102,7 @@ impl Three {
         self.nodes.iter().flatten()
     }
 
-    /// The cluster as the first node that runs sees it.
+    /// The cluster status from the first running node.
     pub fn overview(&self) -> Option<Value> {
         let node = self.running().next()?;
         let answer = node.client().absolute("GET", "/hearth/v1/cluster", None);
@@ -175,7 +175,7 @@ pub fn all_cores() -> String {
     )
 }
 
-/// Keeps this program and all running nodes on these cores.
+/// Pins this process and all running nodes to these cores.
 pub fn keep_to(cores: &str, three: &Three) {
     for pid in three.running().map(Node::pid).chain([std::process::id()]) {
         let kept = Command::new("taskset")
@@ -184,7 +184,7 @@ pub fn keep_to(cores: &str, three: &Three) {
             .status();
         assert!(
             kept.is_ok_and(|status| status.success()),
-            "no process is kept to cores {cores}"
+            "cannot pin a process to cores {cores}"
         );
     }
 }

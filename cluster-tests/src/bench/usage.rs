@@ -1,4 +1,4 @@
-//! What a process has used, according to Linux. Unlike rates, it depends little on other processes.
+//! A process's resource usage from `/proc`. Unlike rates, it depends little on other processes.
 
 use std::fs;
 use std::iter::Sum;
@@ -7,17 +7,17 @@ use std::ops::{Add, Sub};
 /// Clock ticks per second in `/proc`, the same on every Linux that Rust runs on.
 const TICKS: u64 = 100;
 
-/// Used since the process began, or between two moments.
+/// Usage since the process started, or between two samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Processor time, in microseconds; known to 10 ms.
+    /// CPU time in microseconds, with a resolution of 10 ms.
     pub cpu: u64,
-    /// How often a thread went to sleep.
+    /// Voluntary context switches.
     pub sleeps: u64,
 }
 
 impl Usage {
-    /// Of the process up to now; nothing where that cannot be known.
+    /// The usage of the process so far; zero where it cannot be read.
     pub fn of(pid: u32) -> Self {
         Self {
             cpu: cpu(pid).unwrap_or_default(),
@@ -54,14 +54,14 @@ impl Sum for Usage {
     }
 }
 
-/// Processor time of this thread, in microseconds.
+/// CPU time of this thread, in microseconds.
 pub fn of_this_thread() -> f64 {
     let status = fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     let nanos = status.split_whitespace().next();
     nanos.and_then(|nanos| nanos.parse().ok()).unwrap_or(0.0) / 1000.0
 }
 
-/// The memory that a process holds, in bytes.
+/// The resident memory of a process, in bytes.
 pub fn memory(pid: u32) -> u64 {
     status_bytes(pid, "VmRSS:")
 }

@@ -15,7 +15,6 @@ const CONNECTIONS: [usize; 3] = [1, 64, 256];
 /// Accounts that are written to.
 const USERS: usize = 256;
 
-/// See the module.
 pub fn measure(plan: &Plan, table: &mut Table) {
     let room = super::room();
     let node = Node::start_on(&room.path().join("data"));
@@ -32,10 +31,10 @@ pub fn measure(plan: &Plan, table: &mut Table) {
     }
 }
 
-/// Makes the requests of one kind of write; none of a wave is one of another.
+/// Builds the requests for one kind of write. Different waves add different roster items.
 pub type Kind = fn(u64) -> Make;
 
-/// Makes the accounts, and the properties that are overwritten.
+/// Creates the accounts, and the properties that are overwritten.
 pub fn prepare(node: &Node) {
     let one = |n| format!(r#"{{"username":"w{n}","password":"x"}}"#);
     let all: Vec<String> = (0..USERS).map(one).collect();
@@ -74,7 +73,7 @@ pub fn property(_: u64) -> Make {
     })
 }
 
-/// Adds a contact to a roster; no contact comes twice in a run.
+/// Adds a contact to a roster. No contact is added twice in a run.
 pub fn roster(wave: u64) -> Make {
     Arc::new(move |connection, n| {
         let (owner, body) = contact(wave, connection, n);

@@ -1,4 +1,4 @@
-//! Measures what XMPP clients cost: sessions, logins and messages, beside Prosody.
+//! Measures the cost of XMPP sessions, logins and messages, compared with Prosody.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -21,13 +21,13 @@ use crate::xmpp::{Client, Incoming, PASSWORD, Server, find, user};
 
 /// Sessions that are opened.
 const SESSIONS: usize = 1000;
-/// Pairs of users who talk.
+/// Pairs of users who exchange messages.
 const PAIRS: usize = 50;
-/// Messages of each pair,
+/// Messages per pair.
 const MESSAGES: usize = 1000;
-/// and how many of them may be under way.
+/// The maximum number of messages in flight per pair.
 const WINDOW: usize = 20;
-/// People in a room, and messages to it.
+/// Occupants of a room, and messages sent to it.
 const ROOMS: [(usize, usize); 3] = [(30, 2000), (100, 1000), (SESSIONS - 1, 200)];
 /// How many clients log in at once.
 const TOGETHER: usize = 16;
@@ -93,7 +93,7 @@ pub fn create_users(rest: &Rest, count: usize) {
     }
 }
 
-/// Logs in users, some at a time.
+/// Logs in users, with limited concurrency.
 pub async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Client> {
     let (places, mut tasks) = (Arc::new(Semaphore::new(TOGETHER)), JoinSet::new());
     for number in users {
@@ -115,15 +115,15 @@ pub async fn log_in(server: &Server, users: std::ops::Range<usize>) -> Vec<Clien
 struct Costs {
     /// KiB for each idle session.
     memory: f64,
-    /// Milliseconds of processor for each login.
+    /// CPU milliseconds per login.
     login: f64,
     /// KiB for each occupant of a room with all of them.
     occupant: f64,
-    /// For messages with text: microseconds of processor for each, and how many a second.
+    /// For messages with a body: CPU microseconds per message, and messages per second.
     text: (f64, f64),
     /// The same for chat states.
     state: (f64, f64),
-    /// Of each of [`ROOMS`].
+    /// One for each of [`ROOMS`].
     rooms: Vec<RoomCosts>,
 }
 
@@ -157,9 +157,9 @@ pub fn measure(table: &mut Table) {
         |one| one.occupant,
         Target::None,
     );
-    row("processor for a login", "ms", |one| one.login, at_most(1.0));
+    row("CPU time for a login", "ms", |one| one.login, at_most(1.0));
     row(
-        "processor for an archived message",
+        "CPU time for an archived message",
         "µs",
         |one| one.text.0,
         at_most(60.0),
@@ -171,7 +171,7 @@ pub fn measure(table: &mut Table) {
         Target::AtLeast(10_000.0),
     );
     row(
-        "processor for a chat state",
+        "CPU time for a chat state",
         "µs",
         |one| one.state.0,
         at_most(25.0),
@@ -185,22 +185,22 @@ pub fn measure(table: &mut Table) {
             table.pair(&what, unit, figure(&hearth.rooms[at]), beside, target);
         };
         row(
-            "processor for a delivery",
+            "CPU time for a delivery",
             "µs",
             |one| one.delivery,
             at_most(10.0),
         );
         row("deliveries", "/s", |one| one.rate, Target::None);
-        row("time to enter", "ms", |one| one.join, at_most(50.0));
+        row("time to join", "ms", |one| one.join, at_most(50.0));
     }
 }
 
-/// A node that lets its clients send as fast as they can.
+/// Starts a node without client rate limits.
 pub fn unlimited(data: &Path) -> Node {
     unlimited_by(&binary(), data)
 }
 
-/// The same by this program.
+/// Like [`unlimited`], with this binary.
 pub fn unlimited_by(program: &Path, data: &Path) -> Node {
     let config = data.with_extension("toml");
     let limits = "[xmpp]\nstanzas_per_s = 0\nbytes_per_s = 0\n";
@@ -237,7 +237,7 @@ fn costs(measured: &Measured) -> Costs {
     })
 }
 
-/// Microseconds of processor for each message, and how many there are a second.
+/// Returns CPU microseconds per message, and messages per second.
 pub async fn talks(measured: &Measured, kind: Kind, messages: usize) -> (f64, f64) {
     let clients = log_in(&measured.server, 0..2 * PAIRS).await;
     let (used, since) = (Usage::of(measured.pid), Instant::now());
@@ -284,7 +284,7 @@ async fn exchange(clients: Vec<Client>, kind: Kind, messages: usize) {
     pairs.join_all().await;
 }
 
-/// Waits for messages; how many microseconds each was under way.
+/// Waits for messages and returns the latency of each, in microseconds.
 pub async fn arrived(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
     incoming.more().await.expect("the stream is open");
     let now = since.elapsed().as_micros();
@@ -303,7 +303,7 @@ pub async fn arrived(incoming: &mut Incoming, since: Instant) -> Vec<u32> {
     latencies
 }
 
-/// Measures the way of messages through three nodes, at several rates.
+/// Measures message latency across three nodes, at several rates.
 pub fn talk(table: &mut Table) {
     let room = super::room();
     let three = Three::start(room.path());
@@ -336,7 +336,7 @@ pub fn talk(table: &mut Table) {
     }
 }
 
-/// Sends so many messages a second for some time, each to a user on another node.
+/// Sends `rate` messages per second for a fixed time, each to a user on another node.
 async fn at_rate(servers: &[Server], rate: usize) -> Vec<u32> {
     const SPAN: Duration = Duration::from_secs(10);
     let since = Instant::now();

@@ -1,12 +1,15 @@
 //! `make bench`: measures the optimised build of `hearth` and prints a table.
 //!
-//! `bench [MEASURE…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`;
-//! measures are `get`, `lists`, `pagination`, `write`, `create`, `million`, `backup`, `xmpp`, `logins`;
-//! none named is all of these.
-//! Of readers of the feed: `changes`. Of clients: `publish`, `files`, `entries`. Of moving in:
-//! `import`, `directory`, `jobs`. Of a cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`; of
-//! its clients: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`. Beside the release in
-//! `HEARTH_BEFORE`: `releases`.
+//! Usage: `bench [BENCHMARK…] [--users N] [--rounds N] [--entries N] [--sessions N] [--messages N]`
+//!
+//! - Default: `get`, `lists`, `pagination`, `write`, `create`, `million`, `backup`, `xmpp`,
+//!   `logins`.
+//! - Change feed: `changes`.
+//! - XMPP clients: `publish`, `files`, `entries`.
+//! - Migration and bulk loading: `import`, `directory`, `jobs`.
+//! - Cluster: `cluster`, `kills`, `freezes`, `steady`, `catch-up`.
+//! - XMPP clients of a cluster: `talk`, `talk-rooms`, `phones`, `leaving`, `crowd`.
+//! - Comparison with the release in `HEARTH_BEFORE`: `releases`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 use std::process::Command;
@@ -46,7 +49,7 @@ fn main() {
     run(&plan);
 }
 
-/// The binary beside this one, as it is now.
+/// Builds the `hearth` binary next to this one from the current sources.
 fn build() {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let built = Command::new(cargo)

@@ -7,10 +7,10 @@ use serde_json::Value;
 use super::{Cluster, PATIENCE};
 use crate::rest::BASE;
 
-/// The limit for a status. A node asks all others for it, and some may be dead.
+/// The timeout for a status request. The node queries all others, some of which may be down.
 const QUICK: Duration = Duration::from_secs(5);
 
-/// At most so many members vote.
+/// The maximum number of voters.
 const MOST_VOTERS: usize = 5;
 
 /// The pause between two attempts.
@@ -37,10 +37,10 @@ impl Cluster {
         }
     }
 
-    /// The leader that all these nodes name.
+    /// The leader that all these nodes report.
     ///
     /// # Errors
-    /// They name none, or different ones.
+    /// They report no leader, or different ones.
     pub fn leader(&self, asked: &[usize]) -> Result<usize, String> {
         let told = asked
             .iter()
@@ -114,7 +114,8 @@ impl Cluster {
         });
     }
 
-    /// A node that restarts quickly may still be up in its old incarnation when it serves again.
+    /// A node that restarts quickly may still be listed as up with its old incarnation when it
+    /// serves again.
     fn is_ready(&self, node: usize) -> Result<(), String> {
         let answer = self.client(node).patience(QUICK).try_absolute(
             "GET",
@@ -177,7 +178,7 @@ impl Cluster {
     }
 }
 
-/// Repeats a probe until it succeeds. After the limit it fails the test with the last error.
+/// Repeats a probe until it succeeds. After the timeout it fails the test with the last error.
 #[track_caller]
 pub fn wait_for<T>(
     what: &str,

@@ -1,5 +1,4 @@
-//! Fuzzes request bodies. What can be read can also be written and read again, and is then the
-//! same.
+//! Fuzzes request bodies. Whatever parses must survive an encode and decode round trip.
 
 use std::fmt::Debug;
 
@@ -36,7 +35,7 @@ pub fn json(bytes: &[u8]) {
     let _ = NewUsers::from_json(bytes, &Limits::default());
 }
 
-/// A vCard that is accepted stays the same.
+/// Parsing an accepted vCard again does not change it.
 pub fn vcard(bytes: &[u8]) {
     if let Ok(text) = hearth::internals::rest::entities::vcard::read(bytes, &Limits::default()) {
         assert!(text.starts_with('<') && text.ends_with('>'));
@@ -59,8 +58,8 @@ fn from_json<E: Entity + Readable + Debug>(bytes: &[u8]) {
     }
 }
 
-/// What was read is written, read and written again. Both texts must be equal. Secrets and
-/// characters that a format cannot hold are lost in the first round.
+/// Encodes, decodes and encodes a value again; both encodings must be equal. Secrets and characters
+/// that a format cannot represent are lost in the first round.
 fn survives<E: Entity + Readable + Debug>(value: &E) {
     let generous = Limits {
         depth: 128,

@@ -1,4 +1,4 @@
-//! Fuzzes the choice of formats by headers.
+//! Fuzzes content negotiation.
 
 use hearth::internals::rest::request::negotiation::{self, Accept};
 

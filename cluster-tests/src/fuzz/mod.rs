@@ -1,5 +1,5 @@
-//! Fuzz targets: every reader of foreign bytes. `make fuzz` runs them for long, `make test` on a
-//! few inputs.
+//! Fuzz targets for every parser of untrusted input. `make fuzz` runs them at length, `make test`
+//! on a few inputs.
 
 mod csv;
 mod dumps;

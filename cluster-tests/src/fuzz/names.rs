@@ -1,4 +1,4 @@
-//! Fuzzes names, JIDs and addresses. A prepared form must be its own prepared form.
+//! Fuzzes names, JIDs and addresses. Normalization must be idempotent.
 
 use hearth::internals::base::addresses::AddressList;
 use hearth::internals::base::jid::{BareJid, Domain, Jid, Localpart, Resource};

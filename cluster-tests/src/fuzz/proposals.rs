@@ -1,5 +1,5 @@
-//! Fuzzes log entries. What can be read can be written again and applied, and its records restore
-//! the same state.
+//! Fuzzes log entries. Whatever decodes must re-encode and apply, and the resulting records must
+//! restore the same state.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use hearth::internals::state::{LogEntry, State};
 /// The stored log of the unit tests. Each line begins with an entry in hexadecimal.
 const LOG: &str = include_str!("../../../src/state/tests/golden/1/log.txt");
 
-/// A list of entries, each after its length in two bytes.
+/// The input is a sequence of entries, each prefixed with its length in two bytes.
 pub fn any(mut bytes: &[u8]) {
     let mut state = State::default();
     let mut index = 0;
@@ -36,7 +36,7 @@ pub fn any(mut bytes: &[u8]) {
     assert_eq!(restored.checksum(), state.checksum());
 }
 
-/// Writes the first inputs: each stored entry alone, and all together.
+/// Writes the seed inputs: each stored entry alone, and all together.
 pub fn seeds(folder: &Path) {
     let entry = |line: &str| {
         let hex = line.split(' ').next().unwrap_or_default();

@@ -7,8 +7,8 @@ use std::task::{Context, Poll, Waker};
 
 use hearth::internals::xmpp::read_proxy_header;
 
-/// The result must not depend on how much had arrived at the first look, or on the client's bytes
-/// after the header, which must stay unread.
+/// The result must not depend on how many bytes were available at the first peek, or on the
+/// client's bytes after the header, which must stay unread.
 pub fn any(bytes: &[u8]) {
     let Ok((address, length)) = read(bytes, 12) else {
         return;

@@ -1,4 +1,4 @@
-//! Fuzzes XMPP streams. The result must not depend on how the bytes are cut.
+//! Fuzzes XMPP streams. The result must not depend on how the input is split into chunks.
 
 use hearth::internals::xmpp::stream::{Element, Limits, Reader, Received, StreamError, websocket};
 
@@ -14,7 +14,7 @@ const LIMITS: Limits = Limits {
     comments: false,
 };
 
-/// The first byte is the length of the pieces. The rest is what a client sends.
+/// The first byte is the chunk size. The rest is what a client sends.
 pub fn any(bytes: &[u8]) {
     let Some((size, text)) = bytes.split_first() else {
         return;
@@ -25,7 +25,7 @@ pub fn any(bytes: &[u8]) {
     whole.0.into_iter().chain(message).for_each(survives);
 }
 
-/// What a reader returns for pieces of this size, with the final error. Two keep-alives in a row
+/// What a reader returns for chunks of this size, with the final error. Consecutive keep-alives
 /// count as one.
 fn read(text: &[u8], size: usize) -> (Vec<Received>, Option<StreamError>) {
     let mut reader = Reader::new(&LIMITS);

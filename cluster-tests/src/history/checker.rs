@@ -9,8 +9,8 @@ use std::time::Duration;
 use super::tally::Tally;
 use super::{Act, Cell, Operation, Outcome};
 
-/// Whether some order explains these operations on one key. `None` if the search needs more than
-/// `steps`.
+/// Whether these operations on one key are linearizable. `None` if the search needs more than
+/// `steps` steps.
 pub fn explained(operations: &[&Operation], steps: u64) -> Option<bool> {
     let mut search = Search::new(operations);
     for _ in 0..steps {
@@ -31,16 +31,16 @@ enum Step {
 
 /// A depth-first search. At each depth it tries every operation that may come next.
 struct Search<'h> {
-    /// The operations with an answer, by the time of the request, then those without one.
+    /// The completed operations, by request time, then those without a response.
     operations: Vec<&'h Operation>,
-    /// How many have an answer.
+    /// The number of completed operations.
     ended: usize,
-    /// How many of those have no place in the order yet.
+    /// How many of those are not linearized yet.
     left: usize,
     placed: Bits,
     tally: Tally,
     path: Vec<Frame>,
-    /// The states that were tried: which operations had a place, and the value of the key.
+    /// The visited states: the set of linearized operations, and the value of the key.
     seen: HashSet<(Box<[u64]>, Cell)>,
 }
 
@@ -60,7 +60,7 @@ impl<'h> Search<'h> {
         let (mut operations, mut open): (Vec<&Operation>, Vec<&Operation>) = given
             .iter()
             .partition(|operation| operation.outcome != Outcome::Unknown);
-        // A read without an answer says nothing.
+        // A read without a response constrains nothing.
         open.retain(|operation| operation.act != Act::Get);
         operations.sort_by_key(|operation| operation.from);
         let ended = operations.len();
@@ -96,13 +96,13 @@ impl<'h> Search<'h> {
         Step::On
     }
 
-    /// Gives an operation the next place, if that explains its answer and leads to a new state.
+    /// Linearizes an operation next, if that explains its response and leads to a new state.
     fn try_next(&mut self, candidate: usize, cell: Cell, without: Option<Cell>) {
         let (operation, open) = (self.operations[candidate], candidate >= self.ended);
         let Some(next) = operation.follow(cell) else {
             return;
         };
-        // An operation without an answer matters only if the next one sees its effect.
+        // An operation without a response matters only if the next one sees its effect.
         let in_vain = without.is_some_and(|without| operation.follow(without) == Some(next))
             || (open && next == cell);
         if in_vain {
@@ -149,8 +149,8 @@ impl<'h> Search<'h> {
         }
     }
 
-    /// The operations that may come next: they began before any other one without a place was
-    /// answered. Those without an answer are tried last.
+    /// The operations that may come next: they began before any other operation that is not yet
+    /// linearized had completed. Those without a response are tried last.
     fn candidates(&self) -> Vec<usize> {
         let mut first_answer = Duration::MAX;
         let mut ended = Vec::new();
@@ -170,7 +170,7 @@ impl<'h> Search<'h> {
         candidates
     }
 
-    /// The operations without an answer that had begun by then. Equal ones are listed once.
+    /// The operations without a response that had begun by `then`. Equivalent ones are listed once.
     fn open(&self, then: Duration) -> Vec<usize> {
         let mut kinds = HashSet::new();
         let waiting = (self.ended..self.operations.len())

@@ -1,14 +1,14 @@
-//! Shows where a history stops being linearizable, for people.
+//! Produces a readable explanation of where a history stops being linearizable.
 
 use std::time::Duration;
 
 use super::checker::explained;
 use super::{Operation, Outcome};
 
-/// How many operations before that are shown.
+/// How many preceding operations are shown.
 const SHOWN: usize = 12;
 
-/// Shows the first answer of a key that no order explains, with the operations around it.
+/// Shows the first response for a key that no order explains, with the operations around it.
 pub fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
     let last = first_break(operations, steps);
     let until = last.map_or(Duration::MAX, |operation| operation.to);
@@ -36,7 +36,7 @@ pub fn explain(key: &str, operations: &[&Operation], steps: u64) -> String {
     told
 }
 
-/// The first operation whose answer cannot be explained. The answers before it can.
+/// The first operation whose response cannot be explained. All earlier responses can.
 fn first_break<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Operation> {
     let (mut answered, open): (Vec<&Operation>, Vec<&Operation>) = operations
         .iter()
@@ -54,7 +54,7 @@ fn first_break<'h>(operations: &[&'h Operation], steps: u64) -> Option<&'h Opera
     answered.get(low).copied()
 }
 
-/// The same as [`explained`], for what was known when the answer at `last` came.
+/// Like [`explained`], for the history as it was known when the response at `last` arrived.
 fn explained_until(
     answered: &[&Operation],
     last: usize,
@@ -79,7 +79,7 @@ fn explained_until(
     explained(&known, steps)
 }
 
-/// Who wrote what was read.
+/// Describes the write that produced the value that was read.
 fn origin(read: &Operation, operations: &[&Operation]) -> String {
     let Outcome::Read(Some(value)) = read.outcome else {
         return String::new();

@@ -1,5 +1,5 @@
-//! Checks that what clients saw is linearizable: one order of single operations explains every
-//! answer.
+//! Checks that a client history is linearizable: some sequential order of the operations explains
+//! every response.
 //!
 //! Each key is checked separately, since operations on one key do not affect another one. A key is
 //! a property, a user or a room.
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-/// The value of a key, or `None` if it does not exist. Every write has a value of its own.
+/// The value of a key, or `None` if it does not exist. Every write has a unique value.
 pub type Cell = Option<u64>;
 
 /// An operation on a key.
@@ -32,7 +32,7 @@ pub enum Act {
     Get,
 }
 
-/// The answer to an operation.
+/// The response to an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Outcome {
     /// Success.
@@ -41,11 +41,11 @@ pub enum Outcome {
     Refused,
     /// The value that was read.
     Read(Cell),
-    /// No answer. The operation may have taken effect, may still do so, or never will.
+    /// No response. The operation may have taken effect, may still do so, or never will.
     Unknown,
 }
 
-/// A request with its answer. Requests that certainly had no effect are left out.
+/// A request with its response. Requests that certainly had no effect are left out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
     pub key: String,
@@ -55,9 +55,9 @@ pub struct Operation {
     pub outcome: Outcome,
     /// When the request was sent, on the clock that all clients share.
     pub from: Duration,
-    /// When the answer came. Without meaning if there was none.
+    /// When the response arrived. Meaningless if there was none.
     pub to: Duration,
-    /// The nodes that were asked, in order.
+    /// The nodes that the request was sent to, in order.
     pub via: Vec<usize>,
 }
 
@@ -71,7 +71,7 @@ pub struct History {
 /// The result of a check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Some order explains every answer.
+    /// Some order explains every response.
     Linearizable,
     /// No order does. The text shows where it fails.
     NotLinearizable(String),
@@ -79,7 +79,7 @@ pub enum Verdict {
     Unknown(String),
 }
 
-/// The specification of a key: the new value and the answer of an operation.
+/// The sequential specification of a key: the new value and the outcome of an operation.
 pub fn perform(cell: Cell, act: Act) -> (Cell, Outcome) {
     match (act, cell) {
         (Act::Put(value), _) | (Act::Create(value), None) | (Act::Update(value), Some(_)) => {
@@ -94,7 +94,8 @@ pub fn perform(cell: Cell, act: Act) -> (Cell, Outcome) {
 }
 
 impl Operation {
-    /// The value after this operation, if its answer fits. Without an answer it always does.
+    /// The value after this operation, if its outcome is consistent with `cell`. An unknown outcome
+    /// always is.
     fn follow(&self, cell: Cell) -> Option<Cell> {
         let (next, outcome) = perform(cell, self.act);
         (self.outcome == Outcome::Unknown || self.outcome == outcome).then_some(next)
@@ -110,7 +111,7 @@ impl Operation {
 }
 
 impl History {
-    /// Checks every key, each with at most so many steps.
+    /// Checks every key, each with at most `steps` search steps.
     pub fn check(&self, steps: u64) -> Verdict {
         let mut doubt = Verdict::Linearizable;
         for (key, operations) in self.by_key() {
@@ -130,8 +131,8 @@ impl History {
         doubt
     }
 
-    /// Decides about operations without an answer from other evidence: they took effect at some
-    /// time, or never. `None` leaves one open.
+    /// Resolves operations with an unknown outcome from other evidence: they took effect at some
+    /// time, or never. `None` leaves one unresolved.
     pub fn settle(&mut self, known: impl Fn(&Operation) -> Option<bool>) {
         self.operations.retain_mut(|operation| {
             let found = if operation.outcome == Outcome::Unknown {

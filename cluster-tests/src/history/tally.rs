@@ -4,10 +4,10 @@ use std::collections::HashMap;
 
 use super::{Act, Cell, Operation, Outcome};
 
-/// Stands for every value that nobody reads: they are all alike.
+/// Represents every value that is never read: these are equivalent.
 const UNREAD: u64 = u64::MAX;
 
-/// Counts the operations that have no place in the order yet, by value.
+/// Counts the operations that are not linearized yet, by value.
 #[derive(Default)]
 pub struct Tally {
     reads: HashMap<u64, usize>,
@@ -21,21 +21,22 @@ impl Tally {
         tally
     }
 
-    /// The operation has got a place.
+    /// Counts an operation as not linearized.
     pub fn add(&mut self, operation: &Operation) {
         if let Some((counts, value)) = self.counts(operation) {
             *counts.entry(value).or_default() += 1;
         }
     }
 
-    /// The operation has lost its place.
+    /// Stops counting an operation that has been linearized.
     pub fn remove(&mut self, operation: &Operation) {
         if let Some((counts, value)) = self.counts(operation) {
             *counts.entry(value).or_default() -= 1;
         }
     }
 
-    /// Whether somebody reads a value that the key does not have and nobody can write any more.
+    /// Whether a remaining read returns a value that the key does not have and no remaining write
+    /// sets.
     pub fn is_hopeless(&self, cell: Cell) -> bool {
         self.reads
             .keys()

@@ -246,8 +246,8 @@ fn a_long_history_is_checked_quickly() {
         ));
         operations.push(at(10 * i + 5, 10 * i + 9, Get, Read(i.checked_sub(1))));
     }
-    // Each value is read after its write began and before it ended. This includes writes without an
-    // answer.
+    // Each value is read after its write began and before it ended. This includes writes without a
+    // response.
     good(&operations[..2]);
     good(&operations);
     let middle = operations.len() / 2;
@@ -255,8 +255,8 @@ fn a_long_history_is_checked_quickly() {
     bad(&operations, "Read(Some(3))");
 }
 
-/// Operations that take effect one after another, each between its request and its answer. Some
-/// answers get lost.
+/// Operations that take effect one after another, each between its request and its response. Some
+/// responses are lost.
 fn executions(overlap: u64, lost: u32) -> impl Strategy<Value = Vec<Operation>> {
     let one = (0..5_u8, 0..=overlap, 0..=overlap, 0..100_u32, any::<bool>());
     prop::collection::vec(one, 1..60).prop_map(move |given| {

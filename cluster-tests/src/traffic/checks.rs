@@ -19,15 +19,15 @@ impl Record {
         self.tell();
         assert!(
             self.surprises.is_empty(),
-            "{} answers that should not be given: {:#?}",
+            "{} unexpected responses: {:#?}",
             self.surprises.len(),
             self.surprises
         );
         let audit = same_audit(nodes);
         let written = audit.written(&self.plan.name);
         self.once(&written);
-        // The audit log says which writes without an answer took effect. Every value is written by
-        // one request only.
+        // The audit log shows which writes without a response took effect. Every value is written
+        // by one request only.
         self.history
             .settle(|operation| operation.value().map(|value| written.contains_key(&value)));
         match self.history.check(STEPS) {
@@ -46,7 +46,7 @@ impl Record {
             .count();
         let gap = self.longest_gap();
         eprintln!(
-            "{:?}, {} without answer, {again} asked more than once, longest gap between writes {gap:?}",
+            "{:?}, {} without response, {again} retried, longest gap between writes {gap:?}",
             self.counts(),
             self.without_answer
         );

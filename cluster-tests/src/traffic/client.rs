@@ -1,5 +1,5 @@
-//! A client that retries at other nodes under the same idempotency key, until it has an answer or
-//! gives up.
+//! A client that retries at other nodes with the same idempotency key, until it gets a response or
+//! times out.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use crate::rest::Response;
 
 use super::entities::{EntityKind, Meaning};
 
-/// The limit for one answer.
+/// The timeout for one attempt.
 pub const ANSWER: Duration = Duration::from_secs(4);
 
 /// How long a client retries.
@@ -23,7 +23,7 @@ pub const GIVE_UP: Duration = Duration::from_secs(30);
 /// The pause before a retry.
 const BREATH: Duration = Duration::from_millis(30);
 
-/// A client with a connection to each node, which is kept while it works.
+/// A client with one connection per node, reused until it fails.
 pub struct Client {
     addresses: Vec<String>,
     connections: Vec<Option<Connection>>,
@@ -34,14 +34,14 @@ pub struct Client {
 pub struct Told {
     /// `None` if it certainly had no effect and returned nothing.
     pub outcome: Option<Outcome>,
-    /// The nodes that were asked, in order.
+    /// The nodes that the request was sent to, in order.
     pub via: Vec<usize>,
-    /// Answers that no server may give.
+    /// A response that a correct server never gives.
     pub surprise: Option<String>,
 }
 
 impl Told {
-    /// Notes the result of an attempt. Returns whether the request is finished.
+    /// Records the result of an attempt. Returns whether the request is finished.
     fn hear(&mut self, heard: Result<Meaning, Lost>) -> bool {
         let (outcome, surprise) = match heard {
             Err(Lost::Unsent) => return false,
@@ -55,7 +55,7 @@ impl Told {
     }
 }
 
-/// Why there is no answer.
+/// Why an attempt got no response.
 enum Lost {
     /// The request was not sent.
     Unsent,
@@ -73,7 +73,7 @@ impl Client {
         }
     }
 
-    /// Sends a request to a random node, and to the next ones until there is an answer.
+    /// Sends a request to a random node, then to the following ones until there is a response.
     pub async fn ask(&mut self, kind: EntityKind, name: &str, act: Act, key: &str) -> Told {
         let asked = kind.request(name, act);
         let mut headers = vec![
@@ -112,7 +112,7 @@ impl Client {
                     .map(|answer| meaning(&answer)),
             );
             if settled || since.elapsed() > GIVE_UP {
-                // A read without an answer says nothing.
+                // A read without a response constrains nothing.
                 told.outcome = told
                     .outcome
                     .filter(|outcome| act != Act::Get || *outcome != Outcome::Unknown);

@@ -1,4 +1,4 @@
-//! Translates operations on keys into requests to the API, and its answers back.
+//! Translates operations on keys into API requests, and responses into outcomes.
 
 use serde_json::{Value, json};
 
@@ -24,13 +24,13 @@ pub struct Request {
     pub body: String,
 }
 
-/// The meaning of an answer.
+/// How a response is interpreted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Meaning {
     Outcome(Outcome),
     /// The outcome is not known yet. Retry at any node.
     Again,
-    /// No server may answer this.
+    /// A correct server never responds like this.
     Surprise(String),
 }
 

@@ -1,4 +1,4 @@
-//! Concurrent clients that use all nodes and record every answer.
+//! Concurrent clients that use all nodes and record every response.
 
 mod audit;
 mod checks;
@@ -44,11 +44,11 @@ pub struct Traffic {
 /// What the clients have recorded.
 #[derive(Debug)]
 pub struct Record {
-    /// Every operation that has an answer or may have taken effect.
+    /// Every operation that has a response or may have taken effect.
     pub history: History,
-    /// Answers that no server may give.
+    /// Responses that a correct server never gives.
     pub surprises: Vec<String>,
-    /// Reads without an answer, and writes that were never sent.
+    /// Reads without a response, and writes that were never sent.
     pub without_answer: u64,
     plan: Plan,
     epoch: Instant,
@@ -194,7 +194,7 @@ impl Record {
         }
     }
 
-    /// Reads every key at every node and adds the answers to the history. So lost writes are found.
+    /// Reads every key at every node and adds the results to the history, to detect lost writes.
     pub fn read_everywhere(&mut self, nodes: &[rest::Client]) {
         let keys: Vec<_> = self.plan.keys().collect();
         for (node, client) in nodes.iter().enumerate() {

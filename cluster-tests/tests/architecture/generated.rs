@@ -1,4 +1,4 @@
-//! The kept code of the messages between nodes was generated from the protocol files as they are.
+//! The checked-in code for messages between nodes was generated from the current protocol files.
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 
 use super::source::repository;
 
-/// Whether a line of `sha256sum` is true of the file that it names.
+/// Whether a line of `sha256sum` output matches the file that it names.
 fn is_true(line: &str, read: impl Fn(&str) -> Vec<u8>) -> bool {
     let (digest, name) = line.split_once("  ../").expect("a digest and a file");
     digest == format!("{:x}", Sha256::digest(read(name)))
@@ -19,7 +19,7 @@ fn the_generated_code_is_that_of_the_protocol_files() {
     let read = |name: &str| fs::read(folder.join(name)).expect("a protocol file");
     assert_eq!(sums.lines().count(), 4);
     for line in sums.lines() {
-        assert!(is_true(line, read), "`make proto` is due: {line}");
+        assert!(is_true(line, read), "run `make proto`: {line}");
         assert!(!is_true(line, |_| b"changed".to_vec()));
     }
 }

@@ -20,10 +20,10 @@ fn layer(module: &str) -> Option<u8> {
     })
 }
 
-/// In this layer modules do not know each other: each is a protocol of its own.
+/// Modules in this layer must not import each other: each is a separate protocol.
 const PROTOCOLS: u8 = 7;
 
-/// What a source uses that it must not know.
+/// The forbidden imports of a source file.
 pub fn faults(source: &Source) -> Vec<String> {
     let Some(own) = layer(source.module()) else {
         return vec![format!(
@@ -59,7 +59,7 @@ fn absolute(code: &str) -> Vec<(usize, String)> {
         .collect()
 }
 
-/// Modules reached by `super::` out of the own one.
+/// Top-level modules reached through `super::`.
 fn relative(source: &Source) -> Vec<(usize, String)> {
     let code = &source.code;
     let depth = source.modules().len();

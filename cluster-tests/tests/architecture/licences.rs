@@ -1,4 +1,4 @@
-//! The licences of all dependencies go with that of this project.
+//! The licences of all dependencies are compatible with this project's.
 
 use std::process::Command;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::source::repository;
 
-/// Licences that go with Apache-2.0.
+/// Licences that are compatible with Apache-2.0.
 const ALLOWED: &[&str] = &[
     "0BSD",
     "Apache-2.0",
@@ -25,7 +25,7 @@ const ALLOWED: &[&str] = &[
     "Zlib",
 ];
 
-/// Whether an SPDX expression can be met with what is allowed. `/` is the old way to write `OR`.
+/// Whether the allowed licences satisfy an SPDX expression. `/` is the legacy spelling of `OR`.
 fn is_allowed(expression: &str) -> bool {
     let spaced = expression
         .replace('/', " OR ")

@@ -29,7 +29,7 @@ fn links(line: &str) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
-/// Whether a text has the heading that an anchor names. GitHub makes anchors so.
+/// Whether a text has the heading that an anchor names, by GitHub's rules for anchors.
 fn has_heading(text: &str, wanted: &str) -> bool {
     let kept = |c: &char| c.is_alphanumeric() || " -_".contains(*c);
     let anchor = |line: &str| {
@@ -52,7 +52,7 @@ fn has_function(source: &str, label: &str) -> bool {
     name.is_none_or(|name| source.contains(&format!("fn {name}(")))
 }
 
-/// Whether a link in the document at `path` leads somewhere.
+/// Whether a link in the document at `path` resolves.
 fn is_good(path: &Path, text: &str, (label, target): (&str, &str)) -> bool {
     let (file, heading) = target.split_once('#').unwrap_or((target, ""));
     let file = path.with_file_name(file);
@@ -68,7 +68,7 @@ fn is_good(path: &Path, text: &str, (label, target): (&str, &str)) -> bool {
     }
 }
 
-/// The relative links of a document that lead nowhere.
+/// The broken relative links of a document.
 fn faults(path: &Path, text: &str) -> Vec<String> {
     let relative = prose(text)
         .flat_map(links)

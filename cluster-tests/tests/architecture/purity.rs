@@ -1,7 +1,7 @@
-//! `src/state` is pure: it has no clock, no randomness, no input or output, and no order that
-//! differs between runs.
+//! `src/state` is deterministic: it uses no clock, randomness, I/O, or iteration order that differs
+//! between runs.
 //!
-//! Otherwise nodes would come to different states from the same log.
+//! Otherwise nodes would reach different states from the same log.
 
 use super::source::{Source, all, line, words};
 

@@ -30,7 +30,7 @@ impl Source {
             .trim_end_matches(".rs")
     }
 
-    /// Whether the whole file is for tests: they and the random values they draw.
+    /// Whether the whole file is test code: tests, simulations or generators of random values.
     pub fn is_test(&self) -> bool {
         self.path.ends_with("/tests.rs")
             || self.path.ends_with("/arbitrary.rs")
@@ -98,7 +98,7 @@ pub fn line(text: &str, at: usize) -> usize {
     text[..at].matches('\n').count() + 1
 }
 
-/// Every place where `word` stands as a word of its own.
+/// The offset of every whole-word occurrence of `word`.
 pub fn words<'t>(text: &'t str, word: &'t str) -> impl Iterator<Item = usize> + 't {
     let is_part =
         |byte: Option<&u8>| byte.is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
@@ -135,7 +135,7 @@ fn blank(text: &str) -> String {
     code
 }
 
-/// How long the comment or literal is that `rest` begins with, if it does.
+/// The length of the comment or literal at the start of `rest`, if there is one.
 fn literal(rest: &str, before: Option<char>) -> Option<usize> {
     if rest.starts_with("//") {
         return Some(rest.find('\n').unwrap_or(rest.len()));
@@ -188,7 +188,7 @@ fn quoted(rest: &str, quote: char) -> usize {
     rest.len()
 }
 
-/// Blanks each item behind `#[cfg(test)]`.
+/// Blanks each item marked `#[cfg(test)]`.
 fn without_tests(code: &str) -> String {
     const MARK: &str = "#[cfg(test)]";
     let mut shipped = code.to_owned();

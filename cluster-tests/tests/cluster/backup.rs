@@ -1,4 +1,4 @@
-//! All nodes are lost for good, and there is a backup.
+//! Restoring a cluster from a backup after all nodes are permanently lost.
 
 use std::process::Command;
 
@@ -32,7 +32,7 @@ fn a_lost_cluster_comes_back_from_its_backup() {
     let later = cluster.client(0).get("/system/properties/later");
     assert_eq!(later.status, 404);
     put(&cluster, 0, "after", "1");
-    // A node of the old cluster has another past.
+    // A node of the old cluster has a different history.
     let (code, said) = refused(cluster.command(1));
     let last = said.lines().last().unwrap_or_default();
     assert!(

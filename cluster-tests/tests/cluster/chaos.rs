@@ -21,9 +21,9 @@ pub fn round(cluster: &mut Cluster, dice: &mut Dice, name: &str, time: Duration,
     let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
     harm(cluster, dice, time, spared);
     let fallen = cluster.fallen();
-    assert!(fallen.is_empty(), "nodes ended by themselves: {fallen:#?}");
+    assert!(fallen.is_empty(), "nodes exited unexpectedly: {fallen:#?}");
     let record = traffic.stop();
-    assert!(seniority.stop() > 0, "nobody told of the line of seniority");
+    assert!(seniority.stop() > 0, "no node reported the seniority order");
     check(cluster, record);
     assert_eq!(
         cluster.network.strangers(),

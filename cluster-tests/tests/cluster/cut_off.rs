@@ -1,4 +1,4 @@
-//! A node that is cut off answers 503, while the others go on.
+//! A partitioned node responds with 503, while the others keep serving.
 
 use std::time::{Duration, Instant};
 
@@ -7,14 +7,15 @@ use cluster_tests::{Cluster, Dice, wait_for};
 
 use crate::{CONFIG, FENCE, PATIENCE, put, reads};
 
-/// How long a cut-off node may still serve: the lease, running requests, and a slow machine.
+/// How long a partitioned node may still serve: the lease, requests in flight, and a margin for
+/// slow machines.
 const SOON: Duration = Duration::from_millis(FENCE * 2 + 1000);
 
 fn status(cluster: &Cluster, node: usize, path: &str) -> u16 {
     cluster.client(node).get(path).status
 }
 
-/// Cuts a node off and checks what it and the others answer.
+/// Isolates a node and checks how it and the others respond.
 fn cut_off(cluster: &Cluster, node: usize, way: Way) {
     let others: Vec<_> = (0..3).filter(|other| *other != node).collect();
     cluster.network.isolate(node, way);
@@ -51,7 +52,7 @@ fn cut_off(cluster: &Cluster, node: usize, way: Way) {
             other => Err(other.to_string()),
         }
     });
-    // The others go on.
+    // The others keep serving.
     wait_for("the others to write", PATIENCE, || {
         let answer = cluster.client(others[0]).body(
             "POST",
@@ -90,7 +91,7 @@ fn a_node_that_is_cut_off_answers_503_and_the_majority_goes_on() {
     cluster.settled();
 }
 
-/// Raft alone would need 3 to 4 seconds, and the other nodes would answer 503 after 3.
+/// Raft alone would need 3 to 4 seconds, and the other nodes would respond with 503 after 3.
 #[test]
 fn a_write_at_another_node_succeeds_while_the_leader_is_frozen() {
     let config = CONFIG.replace(
@@ -137,7 +138,7 @@ fn without_a_majority_nothing_is_served() {
     assert_eq!(
         local.status,
         200,
-        "what it knows is told when that is asked for: {}",
+        "a local read works without a quorum: {}",
         local.text()
     );
     cluster.restart(1);

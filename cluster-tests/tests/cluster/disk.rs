@@ -27,7 +27,7 @@ fn a_full_disk_stops_one_node_and_loses_nothing() {
     let traffic = Traffic::start(&cluster.addresses(), &plan, dice.split());
     std::thread::sleep(Duration::from_secs(2));
     disk.fill();
-    // The node stops by itself or serves nothing, and the others go on.
+    // The node exits or serves nothing, and the others keep serving.
     let log = wait_for(
         "the node with the full disk to stop or refuse",
         PATIENCE,

@@ -1,4 +1,4 @@
-//! A job outlives the leader that carries it out.
+//! A job survives the failure of the leader that executes it.
 
 use cluster_tests::{Cluster, Dice, wait_for};
 use serde_json::Value;
@@ -13,7 +13,7 @@ fn each_line_of_a_job_is_carried_out_once_though_the_leader_dies() {
     cluster.settled();
     let leader = cluster.leader(&[0, 1, 2]).unwrap();
     let client = cluster.client((leader + 1) % 3);
-    // A group that is made a second time is an error.
+    // Creating a group twice is an error, so a repeated line would fail.
     let line = |n| {
         format!(r#"{{"method":"POST","path":"groups","body":{{"name":"g{n}","description":""}}}}"#)
     };

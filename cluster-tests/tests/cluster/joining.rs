@@ -54,7 +54,7 @@ fn the_first_five_nodes_vote_and_the_sixth_is_a_learner() {
             &format!("/hearth/v1/cluster/nodes/{id}"),
             None,
         );
-        // 404 if the answer to an earlier attempt was lost.
+        // 404 if the response to an earlier attempt was lost.
         if matches!(answer.status, 200 | 404) {
             Ok(())
         } else {

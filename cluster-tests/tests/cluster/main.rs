@@ -1,4 +1,4 @@
-//! Clusters of several nodes, and everything that can happen to them.
+//! Tests of multi-node clusters: forming, membership changes, faults and recovery.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod backup;
@@ -29,7 +29,7 @@ use std::time::Duration;
 use cluster_tests::Cluster;
 use cluster_tests::rest::served;
 
-/// The limit for a cluster to reach a state that a test waits for.
+/// How long a test waits for the cluster to reach a state.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 /// `fence_after_ms` in these tests.
@@ -39,7 +39,7 @@ const FENCE: u64 = 2000;
 const CONFIG: &str = "[cluster]\nfence_after_ms = 2000\ndown_after_ms = 3500\ntransfer_after_ms = 4000\n\
                       [store]\nsnapshot_log_entries = 1000\nkept_log_bytes = 40000\n";
 
-/// The same with long timeouts, for tests that must not fail on a slow machine.
+/// [`CONFIG`] with long timeouts, for tests that must not fail on a slow machine.
 fn calm() -> String {
     CONFIG.replace(
         "fence_after_ms = 2000\ndown_after_ms = 3500",
@@ -47,7 +47,7 @@ fn calm() -> String {
     )
 }
 
-/// Writes a property at a node, as soon as the node has a majority.
+/// Writes a property at a node, as soon as the node has a quorum.
 #[track_caller]
 fn put(cluster: &Cluster, node: usize, key: &str, value: &str) {
     let body = format!(r#"{{"key":"{key}","value":"{value}"}}"#);
@@ -59,7 +59,7 @@ fn put(cluster: &Cluster, node: usize, key: &str, value: &str) {
     .is(201);
 }
 
-/// Expects a node to return this value, as soon as the node has a majority.
+/// Expects a node to return this value, as soon as the node has a quorum.
 #[track_caller]
 fn reads(cluster: &Cluster, node: usize, key: &str, value: &str) {
     let path = format!("/system/properties/{}", key.replace(' ', "%20"));

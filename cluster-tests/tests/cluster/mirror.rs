@@ -1,4 +1,4 @@
-//! A mirror of the users, made of one list and the feed of changes.
+//! A mirror of the users, built from one list and the change feed.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,13 +27,13 @@ impl Mirror {
         }
     }
 
-    /// Takes what has changed. Returns how many events there were.
+    /// Applies new changes. Returns the number of events.
     fn follow(&mut self, client: &Client, wait: u32) -> usize {
         let path = format!(
             "/hearth/v1/changes?types=users&after={}&wait={wait}&limit=7",
             self.position
         );
-        // A node that is killed breaks its answers off.
+        // Killing a node interrupts its responses.
         let Ok(answer) = client.try_absolute("GET", &path, None) else {
             return 0;
         };
@@ -72,13 +72,13 @@ fn names(list: &Value) -> BTreeSet<String> {
         .collect()
 }
 
-/// Creates and deletes users until it is told to stop.
+/// Creates and deletes users until `is_over` is set.
 fn write(clients: &[Client], mut dice: Dice, is_over: &AtomicBool) {
     while !is_over.load(Ordering::Relaxed) {
         let client = &clients[usize::try_from(dice.roll(3)).unwrap()];
         let name = format!("u{}", dice.roll(20));
         let body = format!(r#"{{"username":"{name}","password":"p"}}"#);
-        // Any answer will do, and none.
+        // Any response is fine, and so is none.
         let _ = match dice.roll(3) {
             0 => client.try_absolute("DELETE", &format!("/plugins/restapi/v1/users/{name}"), None),
             _ => {

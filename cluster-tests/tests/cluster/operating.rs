@@ -59,7 +59,7 @@ fn number(cluster: &Cluster, node: usize) -> String {
     cluster.status(node).unwrap()["nodeId"].to_string()
 }
 
-/// A drained node gets no requests from balancers and will stop soon, so it must not lead.
+/// A drained node gets no requests from load balancers and will stop soon, so it must not lead.
 #[test]
 fn a_senior_that_is_drained_does_not_lead_again() {
     let config = CONFIG.replace("transfer_after_ms = 4000", "transfer_after_ms = 500");
@@ -92,7 +92,7 @@ fn a_senior_that_is_drained_does_not_lead_again() {
     assert_eq!(handed(), before);
 }
 
-/// The leader, once it is the senior. Then no transfer is due.
+/// Waits until the senior member leads, so that no transfer is pending, and returns it.
 fn leading_senior(cluster: &Cluster) -> usize {
     wait_for("the senior to lead", PATIENCE, || {
         let status = cluster.status(0)?;
@@ -215,7 +215,7 @@ fn the_commands_show_and_change_the_cluster() {
                 SECRET,
             );
             assert!(!done, "the cluster cannot go on: {said}");
-            if said.contains("would be no majority") {
+            if said.contains("would not form a quorum") {
                 Ok(())
             } else {
                 Err(said)
@@ -225,7 +225,7 @@ fn the_commands_show_and_change_the_cluster() {
     put(&cluster, leader, "still", "there");
     wait_for("a dead node to be taken out", PATIENCE, || {
         match hearth(&cluster, leader, &["remove", &numbers[2]], SECRET) {
-            // The answer to an earlier attempt may have been lost.
+            // The response to an earlier attempt may have been lost.
             (done, said) if done || said.contains("there is no node") => Ok(()),
             (_, said) => Err(said),
         }

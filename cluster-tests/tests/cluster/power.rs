@@ -1,5 +1,4 @@
-//! Power cuts of one node or of all. A majority has synced every acknowledged write, so none is
-//! lost.
+//! Power cuts of one node or of all. A quorum has synced every acknowledged write, so none is lost.
 
 use std::thread;
 use std::time::Duration;

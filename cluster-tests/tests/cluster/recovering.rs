@@ -1,4 +1,4 @@
-//! The majority is lost for good.
+//! Recovery after the quorum is permanently lost.
 
 use std::process::Command;
 
@@ -51,7 +51,7 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
     assert_eq!(voters.split_whitespace().count(), 4, "{said}");
     let (done, said) = recover(&cluster, survivor, &["--yes"]);
     assert!(
-        done && said.contains("is the whole of the cluster"),
+        done && said.contains("is now the only member of cluster"),
         "{said}"
     );
     let (done, said) = recover(&cluster, survivor, &["--yes"]);
@@ -92,7 +92,7 @@ fn a_survivor_can_be_recovered_as_a_new_cluster() {
     put(&cluster, lost[1], "without", "it");
 }
 
-/// The two other nodes still have a majority. The recovered one must stay apart from them.
+/// The two other nodes still have a quorum. The recovered one must not rejoin them.
 #[test]
 fn a_node_that_was_recovered_too_early_stays_apart() {
     let mut cluster = Cluster::start(3, CONFIG, Dice::new("too soon"));

@@ -125,7 +125,7 @@ fn a_copy_of_a_members_data_is_refused() {
             });
         }
         let node = cluster.add();
-        // A copy of one moment.
+        // Pausing the node makes the copy consistent.
         cluster.pause(original);
         let copied = std::process::Command::new("cp")
             .arg("-a")
@@ -165,7 +165,7 @@ fn a_removed_node_cannot_come_back() {
             &format!("/hearth/v1/cluster/nodes/{id}"),
             None,
         );
-        // 404 if the answer to an earlier attempt was lost.
+        // 404 if the response to an earlier attempt was lost.
         if matches!(answer.status, 200 | 404) {
             Ok(())
         } else {

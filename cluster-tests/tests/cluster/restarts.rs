@@ -80,7 +80,7 @@ fn a_wiped_node_is_a_new_one() {
     cluster.same_state();
 }
 
-/// Also if a worker of the REST API was the first to connect to the leader.
+/// This must also work if a REST API worker was the first to connect to the leader.
 #[test]
 fn a_node_that_stops_announces_it_in_the_log() {
     let mut cluster = Cluster::start(3, CONFIG, Dice::new("leaving"));
@@ -99,7 +99,7 @@ fn a_node_that_stops_announces_it_in_the_log() {
     assert!(cluster.stop(leaving).success());
     let log = cluster.log(leaving);
     assert!(
-        log.contains("stopping") && !log.contains("the log does not have the end"),
+        log.contains("stopping") && !log.contains("cannot write this shutdown"),
         "{log}"
     );
 }

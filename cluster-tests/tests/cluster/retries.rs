@@ -1,8 +1,9 @@
-//! A retry with its key gets the first answer and changes nothing, whatever has happened since.
+//! A retry with the same idempotency key gets the original response and changes nothing, whatever
+//! has happened since.
 
 use cluster_tests::{Client, Node, Response};
 
-/// A request with a key, and the status of its answer.
+/// A request with an idempotency key, and its expected status.
 type Step<'a> = (&'a str, &'a str, &'a str, &'a str, u16);
 
 /// Writes that undo each other, each with its own key.

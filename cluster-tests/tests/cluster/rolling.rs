@@ -9,7 +9,7 @@ use cluster_tests::{Cluster, Dice, Plan, Traffic, wait_for};
 
 use crate::{CONFIG, PATIENCE};
 
-/// The limit for a leadership transfer of 3 s and two elections.
+/// The allowance for a leadership transfer of 3 s and two elections.
 const HAND_OVER: Duration = Duration::from_secs(7);
 
 /// Measures how long the machine delays a thread that is ready to run.
@@ -76,7 +76,7 @@ fn a_rolling_restart_fails_no_request() {
     let (gap, late) = (record.longest_gap(), metronome.worst());
     assert!(
         gap < HAND_OVER + 2 * late,
-        "nothing was written for {gap:?}; the machine kept everybody waiting for {late:?}"
+        "nothing was written for {gap:?}; the worst scheduling delay was {late:?}"
     );
     let clients: Vec<_> = (0..3).map(|node| cluster.client(node)).collect();
     record.check(&clients);

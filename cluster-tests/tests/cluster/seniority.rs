@@ -1,4 +1,4 @@
-//! Who is the senior, and what happens when a node dies or falls silent.
+//! Which node is the senior member, and what happens when a node dies or becomes unresponsive.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ fn line(cluster: &Cluster, asked: usize) -> Result<Vec<usize>, String> {
 fn await_line(cluster: &Cluster, expected: &[usize]) {
     for asked in expected {
         wait_for(
-            &format!("node {asked} to see the line {expected:?}"),
+            &format!("node {asked} to see the order {expected:?}"),
             PATIENCE,
             || {
                 let found = line(cluster, *asked)?;
@@ -96,7 +96,7 @@ fn a_dead_senior_is_followed_by_the_next_in_line_and_comes_back_last() {
     let rotated = [first[1], first[2], first[0]];
     await_line(&cluster, &rotated);
     assert_told(&cluster, &rotated);
-    // Leadership follows the senior.
+    // Leadership moves to the senior member.
     wait_for("the senior to lead", PATIENCE, || {
         match cluster.leader(&rotated)? {
             leader if leader == rotated[0] => Ok(()),

@@ -1,7 +1,7 @@
 //! Checks the order of seniority while faults happen.
 //!
-//! It asks one node after another. An incarnation that has left the order must never come back, no
-//! node may overtake another one, and a new one must be the youngest.
+//! It polls the nodes in turn. An incarnation that has left the order must never come back, no node
+//! may overtake another, and a new one must be the most junior.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use std::time::Duration;
 use cluster_tests::rest::BASE;
 use cluster_tests::{Client, Cluster};
 
-/// The limit for an answer. Nodes that are cut off or paused are skipped.
+/// The response timeout. Partitioned or paused nodes are skipped.
 const QUICK: Duration = Duration::from_secs(2);
 
 /// The pause between two requests.
@@ -21,7 +21,7 @@ const REST: Duration = Duration::from_millis(50);
 /// The UUID of a node, and when it joined, in milliseconds since the epoch.
 type Incarnation = (String, i64);
 
-/// The answers so far.
+/// The orders observed so far.
 #[derive(Default)]
 struct Order {
     last: Vec<Incarnation>,
@@ -52,14 +52,14 @@ impl Order {
     }
 }
 
-/// A thread that asks until it is stopped.
+/// A thread that polls until it is stopped.
 pub struct SeniorityChecker {
     stop: Arc<AtomicBool>,
     work: JoinHandle<Result<usize, String>>,
 }
 
 impl SeniorityChecker {
-    /// Asks all nodes of a cluster.
+    /// Starts polling all nodes of a cluster.
     pub fn start(cluster: &Cluster) -> Self {
         let clients: Vec<Client> = (0..cluster.size())
             .map(|node| cluster.client(node).patience(QUICK))
@@ -83,7 +83,7 @@ impl SeniorityChecker {
         Self { stop, work }
     }
 
-    /// Returns how many answers were consistent. Fails the test if one was not.
+    /// Returns the number of consistent responses. Fails the test if one was inconsistent.
     #[track_caller]
     pub fn stop(self) -> usize {
         self.stop.store(true, Ordering::Relaxed);
@@ -94,7 +94,7 @@ impl SeniorityChecker {
     }
 }
 
-/// The members as a node lists them, the senior first; `None` if it cannot answer now.
+/// The members as a node lists them, the senior member first; `None` if it is unavailable.
 fn order(client: &Client) -> Result<Option<Vec<Incarnation>>, String> {
     let Ok(answer) = client.try_absolute("GET", &format!("{BASE}/clustering/nodes"), None) else {
         return Ok(None);
@@ -116,7 +116,7 @@ fn order(client: &Client) -> Result<Option<Vec<Incarnation>>, String> {
         .any(|(place, senior)| *senior != (place == 0))
     {
         return Err(format!(
-            "not the first alone is the senior: {}",
+            "the first node is not the only senior member: {}",
             answer.text()
         ));
     }

@@ -1,4 +1,5 @@
-//! Any node serves: what one acknowledges can be read from every other one at once.
+//! Any node serves requests, and a write that one acknowledges is immediately visible at all
+//! others.
 
 use cluster_tests::rest::served;
 use cluster_tests::{Client, Cluster, Dice};

@@ -1,4 +1,4 @@
-//! Conditions, API keys and their limits hold for the cluster, not for one node.
+//! Preconditions, API keys and rate limits are enforced across the cluster, not per node.
 
 use std::thread::scope;
 
@@ -74,7 +74,7 @@ fn a_deleted_key_is_refused_at_every_node_at_once(cluster: &Cluster) {
     }
 }
 
-/// Twice the limit is sent, to three nodes.
+/// Sends twice the limit, spread over three nodes.
 fn a_limit_counts_requests_at_all_nodes(cluster: &Cluster) {
     let key = create(cluster, "busy", json!({ "requests": 300, "seconds": 3600 }));
     let mut passed = 0;

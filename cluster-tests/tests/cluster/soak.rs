@@ -1,4 +1,4 @@
-//! Half an hour of faults: no data is lost, and neither memory nor disk grows without end.
+//! Half an hour of faults: no data is lost, and neither memory nor disk usage grows without bound.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ const ROUND: Duration = Duration::from_secs(60);
 /// This node is never killed, so its memory covers the whole time.
 const SPARED: usize = 0;
 
-/// The disk space that an entry of the audit log may take for ever, in bytes.
+/// The disk space that an audit log entry may take permanently, in bytes.
 const PER_ENTRY: u64 = 4096;
 
 /// The page cache of the engine, in bytes. It must be full after the first third of the time: a

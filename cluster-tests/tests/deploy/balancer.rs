@@ -1,4 +1,4 @@
-//! The configuration of the balancer, in Debian's HAProxy with real nodes. Without HAProxy these
+//! Tests the load balancer configuration in Debian's HAProxy with real nodes. Without HAProxy these
 //! tests are skipped.
 
 use std::io::{BufRead, BufReader, Read, Write};
@@ -16,7 +16,7 @@ use cluster_tests::{Client, Cluster, Dice, Node, wait_for};
 
 use super::{file, program, text};
 
-/// The limit for the balancer to serve, or to notice a change.
+/// How long the balancer may take to serve, or to notice a change.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The pause between two attempts.
 const ROUND: Duration = Duration::from_millis(20);
@@ -70,7 +70,7 @@ impl Balancer {
             .json()
     }
 
-    /// Waits until an answer fulfils a condition.
+    /// Waits until the response status satisfies a condition.
     fn until(&self, path: &str, good: impl Fn(u16) -> bool) {
         let since = Instant::now();
         while !self
@@ -130,7 +130,7 @@ fn nodes_stay_when_no_name_server_knows_them() {
     let name = format!("localhost:{port}");
     let balancer = Balancer::configured(&program, &config, [&name; 3]);
     balancer.until("/", |status| status == 200);
-    // HAProxy has asked in vain, and waited for longer than it keeps an address.
+    // Waits until HAProxy's DNS queries have gone unanswered for longer than it keeps an address.
     silent.set_read_timeout(Some(PATIENCE)).unwrap();
     let asked = Instant::now();
     while asked.elapsed() < Duration::from_secs(3) {
@@ -290,8 +290,8 @@ fn clients_of_the_balancer_cannot_read_metrics() {
     );
 }
 
-/// A fake node that is always ready. It answers every other request with a status, or closes the
-/// connection.
+/// A fake node that is always ready. It responds to all other requests with a fixed status, or
+/// closes the connection.
 struct Puppet {
     address: String,
     /// The `Idempotency-Key` of each request except probes; empty if there was none.

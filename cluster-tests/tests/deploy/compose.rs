@@ -1,4 +1,4 @@
-//! The container files use flags that the binary has, and the ports that it is given.
+//! The container files use only flags that the binary has, and consistent ports.
 
 use std::process::Command;
 

@@ -1,4 +1,4 @@
-//! The metrics of nodes that are one cluster.
+//! The metrics of the nodes of a cluster.
 
 use cluster_tests::cluster::PATIENCE;
 use cluster_tests::metrics::Scrape;

@@ -1,7 +1,7 @@
 //! The Debian package is installed, upgraded, removed and purged on a copy of this system.
 //!
-//! The copy is an overlay in a namespace of its own, which takes a second and leaves no trace.
-//! Without the right to make one the test is skipped.
+//! The copy is an overlay in its own mount namespace, which takes a second and leaves no trace.
+//! Without the privileges to create one, the test is skipped.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ mount --rbind /dev /mnt/root/dev
 echo ready
 exec cat";
 
-/// A copy of this system that can be changed. It ends when dropped.
+/// A writable copy of this system. It is discarded when dropped.
 struct System(Child);
 
 impl System {
@@ -42,7 +42,7 @@ impl System {
         (told == "ready\n").then_some(system)
     }
 
-    /// Runs a command there; its success and what it said.
+    /// Runs a command in the copy. Returns whether it succeeded, and its output.
     fn run(&self, command: &str) -> (bool, String) {
         let namespace = format!("--mount=/proc/{}/ns/mnt", self.0.id());
         let output = Command::new("nsenter")
@@ -77,7 +77,7 @@ impl Drop for System {
     }
 }
 
-/// Makes the package of the binary that all tests start.
+/// Builds the package from the binary under test.
 fn package(dir: &Path) -> PathBuf {
     let made = Command::new(file("deploy/deb.sh"))
         .arg(binary())
@@ -101,7 +101,8 @@ fn the_package_starts_nothing_and_keeps_what_people_wrote() {
     };
 
     let said = system.succeeds(&install);
-    // Without the option the command waits as long as the first node of a cluster does.
+    // Without `--no-block` the command blocks while the first node of a cluster waits for the
+    // others.
     assert!(
         said.contains("systemctl enable --now --no-block hearth"),
         "{said}"

@@ -1,4 +1,4 @@
-//! The service of systemd: its settings, and what a node tells it.
+//! The systemd service: its settings, and the notifications that a node sends.
 
 use std::fs::File;
 use std::os::unix::fs::MetadataExt;

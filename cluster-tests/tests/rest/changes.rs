@@ -1,4 +1,4 @@
-//! The feed of changes.
+//! The change feed.
 
 use cluster_tests::{Client, Node, Response};
 use serde_json::Value;
@@ -22,7 +22,7 @@ fn told(answer: &Response) -> Vec<String> {
         .collect()
 }
 
-/// The position of a list that is read now.
+/// The current feed position, from a list response.
 fn position(client: &Client) -> String {
     let client = client.clone().header("If-None-Match", r#""""#);
     let answer = client.get("/users");
@@ -50,7 +50,7 @@ fn somebody_who_has_read_a_list_learns_what_changes_in_it() {
     let first = &all.value()["events"][0];
     assert_eq!(first["by"], "REST API");
     assert!(first["audit"].is_number() && first["specversion"] == "1.0");
-    // Any event is a place to go on from, also in the middle of a log entry.
+    // Any event id is a cursor to resume from, even in the middle of a log entry.
     let id = first["id"].as_str().unwrap();
     assert_eq!(told(&read(&client, &format!("?after={id}"))), expected[1..]);
     let page = read(&client, &format!("?after={from}&limit=3&types=users"));
@@ -119,7 +119,7 @@ fn a_key_learns_of_what_it_can_read() {
         .absolute("DELETE", "/hearth/v1/keys/portal", None)
         .is(200);
     client.post("/users/ann/groups/late").is(201);
-    stream.until("0\r\n\r\n"); // the end of the answer
+    stream.until("0\r\n\r\n"); // the end of the response
 }
 
 #[test]

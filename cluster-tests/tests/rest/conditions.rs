@@ -4,7 +4,7 @@ use cluster_tests::{Client, Node, Response};
 
 use crate::users;
 
-/// The tag of a path. `curl --etag-compare` asks like this for the first time.
+/// The ETag of a path, requested the way `curl --etag-compare` does the first time.
 #[track_caller]
 fn tag(client: &Client, path: &str) -> String {
     let answer = client.clone().header("If-None-Match", r#""""#).get(path);
@@ -24,7 +24,7 @@ fn write(client: &Client, (name, value): (&str, &str), write: &Write<'_>) -> Res
 
 type Write<'a> = (&'a str, &'a str, &'a str);
 
-/// Each item, and two changes that its tag guards.
+/// Each resource, and two changes that its ETag guards.
 const ITEMS: &[(&str, Write<'static>, Write<'static>)] = &[
     (
         "/users/ann",
@@ -130,7 +130,7 @@ fn who_has_the_newest_answer_gets_304() {
         let other = node.client().xml().header("If-None-Match", &tag).get(path);
         assert_eq!(
             other.status, 200,
-            "another format is another answer: {path}"
+            "another format has another ETag: {path}"
         );
         let outdated = client.clone().header("If-Match", r#""x""#).get(path);
         assert_eq!(outdated.status, 412, "{path}");
@@ -168,7 +168,7 @@ fn other_errors_go_before_conditions() {
     let new = ("If-None-Match", "*");
     assert_eq!(status(new, ("PUT", "/chatrooms/new", room)), 200);
     assert_eq!(status(new, ("PUT", "/chatrooms/new", room)), 412);
-    // Nothing is to be done, but the condition counts.
+    // The request changes nothing, but the precondition is still evaluated.
     assert_eq!(
         status(("If-Match", r#""x""#), ("PUT", "/users/ann", "")),
         412

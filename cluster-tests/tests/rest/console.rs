@@ -1,4 +1,4 @@
-//! The console over HTTP: who gets in, and what a browser is told.
+//! The console over HTTP: authentication, security headers, pages and forms.
 
 use cluster_tests::browser::{Browser, form};
 use cluster_tests::{Client, Node, PASSWORD};
@@ -379,7 +379,7 @@ fn operators_change_what_they_see() {
         "user?name=mira&tab=rights",
         "dismiss",
         &[],
-        "no administrator any more",
+        "no longer an administrator",
     );
     let contacts = done(
         "user?name=mira&tab=contacts",
@@ -413,13 +413,13 @@ fn operators_change_what_they_see() {
         "user?name=mira",
         "rename",
         &[("to", "mia")],
-        "mira is mia now",
+        "mira was renamed to mia",
     );
     done(
         "new-group",
         "create",
         &[("name", "Crew"), ("about", "On board")],
-        "The group Crew is there",
+        "The group Crew was created",
     );
     done(
         "group?name=Crew",
@@ -432,7 +432,7 @@ fn operators_change_what_they_see() {
         "new-room?service=conference.example.org",
         "create",
         &[("name", "tea"), ("title", "Tea"), ("owner", "mia")],
-        "The room tea is open",
+        "The room tea was created",
     );
     let room = "room?name=tea@conference.example.org";
     done(
@@ -483,7 +483,7 @@ fn operators_change_what_they_see() {
         &[("typed", "Crew")],
         "The group Crew is deleted",
     );
-    done("audit", "verify", &[], "Nobody has changed the log");
+    done("audit", "verify", &[], "The audit log is intact");
     done("cluster", "compare", &[], "Equal: all 1 node");
     let log = browser.page("audit");
     for change in [
@@ -549,7 +549,7 @@ fn all_pages_of_a_list_show_the_moment_of_the_first() {
     node.client().delete("/users/u11").is(200);
     let next = browser.page(&next.replace("&amp;", "&"));
     assert!(next.contains(">u11<") && !next.contains(">u79<"), "{next}");
-    // As bookmarks have it.
+    // The URL form that bookmarks may contain.
     let old = browser.page("users?after=u11");
     assert!(old.contains(">u12<") && !old.contains(">u10<"), "{old}");
     let filtered = browser.page("users?find=username%3Du20+AND+locked%3Dfalse");

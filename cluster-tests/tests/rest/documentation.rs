@@ -1,4 +1,4 @@
-//! The examples in the documentation and in the OpenAPI documents work as they are.
+//! The examples in the documentation and in the OpenAPI documents work as written.
 
 use std::path::Path;
 use std::process::Command;
@@ -24,7 +24,7 @@ fn commands(text: &str) -> Vec<(&str, &str)> {
     with_output.collect()
 }
 
-/// Whether a command has printed what the document says; `…` stands for anything.
+/// Whether a command's output matches the documented one; `…` is a wildcard.
 fn is_as_told(printed: &str, told: &str) -> bool {
     match told.split_once('…') {
         Some((begin, end)) => printed.starts_with(begin) && printed.ends_with(end),
@@ -62,7 +62,7 @@ fn the_commands_in_the_documentation_print_what_it_says() {
     }
 }
 
-/// What the examples of a schema and of its fields make.
+/// Builds an example value from the examples of a schema and its fields.
 fn example(document: &Value, schema: &Value) -> Value {
     if let Some(example) = schema.get("example") {
         return example.clone();
@@ -85,7 +85,7 @@ struct Request {
     path: String,
     body: Option<(&'static str, String)>,
     status: u16,
-    /// Whether it says with `dryRun=true` what it would do.
+    /// Whether it supports `dryRun=true`.
     is_tried: bool,
 }
 
@@ -122,7 +122,8 @@ impl Request {
         }
     }
 
-    /// Things are made before what is in them, then read, and deleted the other way round.
+    /// Containers are created before their contents, then everything is read, then deleted in
+    /// reverse order.
     fn place(&self) -> (u8, isize, bool) {
         let depth = self.path.matches('/').count().cast_signed();
         match self.method.as_str() {
@@ -139,9 +140,9 @@ impl Request {
         node.client().absolute(&self.method, &target, body)
     }
 
-    /// What a write would answer. It must not write anything to the log.
+    /// Sends a write as a dry run, which must not append to the Raft log.
     fn attempt(&self, node: &Node, server: &str) -> Option<Response> {
-        // Without its secret, the User Service notes a failed login.
+        // Without its secret, the User Service records a failed login.
         if self.method == "GET" || self.path.ends_with("/userservice") {
             return None;
         }
@@ -161,8 +162,8 @@ fn log_index(node: &Node) -> String {
     answer.header("x-hearth-applied").unwrap().to_owned()
 }
 
-/// Sends every request that the document describes, but those to `left_out`. All writes are tried
-/// before.
+/// Sends every request that the document describes, except those in `left_out`. Each write is first
+/// sent as a dry run.
 fn all_work(node: &Node, document: &str, left_out: &[&str]) {
     let answer = node.client().absolute("GET", document, None);
     let document = answer.value();
@@ -197,7 +198,7 @@ fn all_work(node: &Node, document: &str, left_out: &[&str]) {
         assert_eq!(answer.status, *status, "{what}");
         if let Some(tried) = tried {
             assert_eq!(tried.status, *status, "{what}");
-            // A secret is another one each time.
+            // Secrets differ on every request.
             let has_secret = ["/keys", "/webhooks"]
                 .iter()
                 .any(|part| path.contains(part));
@@ -210,7 +211,7 @@ fn all_work(node: &Node, document: &str, left_out: &[&str]) {
 fn the_examples_of_the_openapi_documents_work() {
     let node = Node::start();
     let elsewhere = [
-        // A room that is named so is made by `PUT`, with its own name.
+        // `PUT` creates a room under its own name, so no room is called `bulk`.
         "get /restapi/v1/chatrooms/bulk",
         "put /restapi/v1/chatrooms/bulk",
         "delete /restapi/v1/chatrooms/bulk",
@@ -226,13 +227,13 @@ fn the_examples_of_the_openapi_documents_work() {
         "delete /cluster/nodes/{id}",
         // It takes the full JID of a client.
         "delete /sessions/{jid}",
-        // It would end what others read.
+        // It would delete data that other requests read.
         "post /users/{username}/erasure",
         // Its example is another group.
         "put /groups/{groupName}",
-        // It takes what `hearth import` makes of a dump.
+        // Its body is what `hearth import` produces from a dump.
         "post /import",
-        // Clients publish, upload and log in.
+        // These need XMPP clients that publish, upload and log in.
         "delete /users/{username}/avatar",
         "delete /files/{file}",
         "delete /users/{username}/devices/{id}",
@@ -240,11 +241,11 @@ fn the_examples_of_the_openapi_documents_work() {
         "delete /pubsub/{owner}/{node}",
         "get /pubsub/{owner}/{node}/{item}",
         "delete /pubsub/{owner}/{node}/{item}",
-        // It needs the tag of the key.
+        // It needs the ETag of the key.
         "put /keys/{name}",
-        // This client has none.
+        // This client has no API key.
         "get /keys/self",
-        // The node would call the address, and the others need its number.
+        // The node would call the example URL, and the other requests need the webhook's id.
         "post /webhooks",
         "get /webhooks/{webhook}",
         "put /webhooks/{webhook}",
@@ -252,7 +253,7 @@ fn the_examples_of_the_openapi_documents_work() {
         "post /webhooks/{webhook}/rotate",
         // This node has no directory.
         "post /directory/renewal",
-        // It goes on while others are tried.
+        // A job would keep writing during the dry runs of other requests.
         "post /jobs",
         "get /jobs/{job}",
         "delete /jobs/{job}",

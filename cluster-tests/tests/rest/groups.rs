@@ -463,7 +463,7 @@ fn a_shared_group_has_a_display_name_and_an_audience() {
     assert_eq!(json(&node, "/users/cyd/roster"), contact(1));
     assert_eq!(json(&node, "/users/ann/roster"), r#"{"rosterItem":[]}"#);
 
-    // Openfire's API knows nothing of it, and changes nothing of it.
+    // Openfire's API neither shows nor changes the sharing settings.
     let plain = format!(r#"{{"name":"help",{members}}}"#);
     assert_eq!(json(&node, "/groups/help"), plain);
     client.body("PUT", "/groups/help", &plain).is(200);

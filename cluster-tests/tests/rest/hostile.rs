@@ -1,7 +1,7 @@
-//! Hostile input gets a 4xx. It changes nothing, hangs nothing and uses no memory for long.
+//! Hostile input gets a 4xx. It changes no state, causes no hang and leaks no memory.
 //!
-//! The HTTP library answers requests that are not HTTP. It closes the connection or sends a 4xx
-//! without a body.
+//! The HTTP library handles requests that are not valid HTTP: it closes the connection or sends a
+//! 4xx without a body.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
@@ -13,10 +13,10 @@ use cluster_tests::{Client, Node, Response};
 
 use crate::PROLOG;
 
-/// The limit for any refusal. It includes the timeouts for slow and idle clients.
+/// How long any rejection may take, including the timeouts for slow and idle clients.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Expects a refusal as the standard entity.
+/// Expects a 4xx with the standard error body.
 #[track_caller]
 fn refused(what: &str, answer: &Response) {
     assert!(
@@ -53,7 +53,7 @@ fn refused(what: &str, answer: &Response) {
     }
 }
 
-/// Expects a refusal: the standard entity, or a status alone from the HTTP library.
+/// Expects a 4xx with the standard error body, or a bare status from the HTTP library.
 #[track_caller]
 fn turned_away(what: &str, answer: &Response) {
     if answer.body.is_empty() && answer.header("content-type").is_none() {
@@ -93,7 +93,7 @@ fn until_end(stream: &mut TcpStream) -> Vec<u8> {
     answer
 }
 
-/// The statuses of all answers in a stream.
+/// The statuses of all responses in a stream.
 fn statuses(answers: &[u8]) -> Vec<u16> {
     let text = String::from_utf8_lossy(answers);
     assert!(!text.to_lowercase().contains("<html"), "{text}");
@@ -352,7 +352,7 @@ fn invalid_utf8_is_refused() {
         .concat();
         everywhere(&client, "XML", "application/xml", &xml);
     }
-    // A lone surrogate in an escape is no text either.
+    // An escaped lone surrogate is not valid text either.
     refused(
         "surrogate",
         &client.body("POST", "/users", r#"{"username":"\ud800","password":"x"}"#),
@@ -598,7 +598,7 @@ fn too_many_headers_are_refused() {
     assert_eq!(with(&many(1000)), [431]);
     assert_eq!(with(&many(10_000)), [431]);
     assert_eq!(with(&format!("X: {}\r\n", "y".repeat(60_000))), [200]);
-    // The answer may be lost if the connection is reset with unread bytes.
+    // The response may be lost if the connection is reset with unread bytes.
     assert!(
         [vec![431], vec![400], vec![]].contains(&with(&format!("X: {}\r\n", "y".repeat(10 << 20))))
     );
@@ -912,7 +912,7 @@ fn memory_does_not_grow() {
             format!("X {n} {}\r\n\r\n", "y".repeat(10_000)).as_bytes(),
         );
     };
-    // The allocator keeps more or less of what is free, so one look says little.
+    // The allocator retains a varying amount of freed memory, so one sample says little.
     let look = |rounds: std::ops::Range<usize>| {
         let looks = rounds.map(|n| {
             round(n);

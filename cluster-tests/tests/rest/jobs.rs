@@ -26,7 +26,7 @@ fn read(client: &Client, path: &str) -> Value {
     client.absolute("GET", path, None).value()
 }
 
-/// The job once it is over.
+/// Waits until the job has finished, and returns it.
 fn over(client: &Client, answer: &Response) -> Value {
     assert_eq!(answer.status, 202, "{}", answer.text());
     let path = answer.header("location").unwrap();

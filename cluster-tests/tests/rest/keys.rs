@@ -36,7 +36,7 @@ fn with(node: &Node, key: &str) -> Client {
         .header("Authorization", &format!("Bearer {key}"))
 }
 
-/// A path of the route. Its names are those of nothing.
+/// A path for the route, with names that do not exist.
 fn path(base: Base, route: &Route) -> String {
     let segments = route.path.split('/').map(|segment| match segment {
         "{affiliation}" => "members",
@@ -59,8 +59,8 @@ fn endpoints() -> impl Iterator<Item = (String, &'static Endpoint)> {
 #[test]
 fn every_endpoint_needs_its_scope() {
     let node = Node::start();
-    // Of the changes, each key sees those of what it can read. Webhooks and jobs belong to who has made
-    // them.
+    // These need no scope: the change feed is filtered by what the key can read, and webhooks and
+    // jobs belong to their creator.
     let open = [
         "/openapi.yaml",
         "/openapi.json",
@@ -85,12 +85,12 @@ fn every_endpoint_needs_its_scope() {
                 &create(&node.client(), &name, &[&scope.to_string()], json!({})),
             );
             for (path, endpoint) in endpoints() {
-                // It would end the test.
+                // Draining the node would end the test.
                 if endpoint.access == Access::Public || path.ends_with("/drain") {
                     continue;
                 }
                 let answer = client.absolute(endpoint.method.as_str(), &path, None);
-                // A backup is no text.
+                // A backup is not UTF-8.
                 let text = String::from_utf8_lossy(&answer.body);
                 let what = format!("{scope}: {} {path}: {text}", endpoint.method);
                 let Some(needed) = endpoint.scope() else {
@@ -148,7 +148,7 @@ fn a_key_ends_when_it_should() {
     let expires = json!({ "expires": soon.to_stamp() });
     let key = create(&node.client(), "short", &["users:read"], expires);
     assert_eq!(with(&node, &key).get("/users").status, 200);
-    wait_for("the key to end", Duration::from_secs(20), || {
+    wait_for("the key to expire", Duration::from_secs(20), || {
         let status = with(&node, &key).get("/users").status;
         if status == 401 {
             Ok(())
@@ -178,7 +178,7 @@ fn after_a_rotation_both_secrets_count_for_a_while() {
     assert!(first != second && works(&first) && works(&second));
     let third = rotate(0);
     assert!(!works(&first) && !works(&second) && works(&third));
-    // A retry whose first answer was lost gets the same secret.
+    // A retry after a lost response gets the same secret.
     let client = client.clone().header("Idempotency-Key", "once");
     let again = || ask(&client, "POST", "/portal/rotate", &json!({ "overlap": 0 }));
     let (fourth, retried) = (again().value(), again().value());

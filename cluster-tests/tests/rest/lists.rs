@@ -1,4 +1,4 @@
-//! How lists are sent: in pieces, with or without chunks, and without delay.
+//! How lists are sent: streamed, with or without chunked encoding, and without delay.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use cluster_tests::{Node, node::SECRET, rest::BASE, rest::parse};
 
-/// Enough rooms for a list that is sent in several pieces.
+/// Enough rooms for a list that is sent in several chunks.
 const ROOMS: usize = 200;
 
 fn start() -> Node {

@@ -31,13 +31,13 @@ mod users;
 mod userservice;
 mod vcards;
 
-/// The start of every XML answer.
+/// The start of every XML response.
 pub const PROLOG: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;
 
 /// Requests that must fail: method, path, body, and the four parts of the error.
 pub type Refusals<'a> = &'a [(&'a str, &'a str, &'a str, (u16, &'a str, &'a str, &'a str))];
 
-/// Sends each request twice, for an answer in XML and in JSON, and expects its error.
+/// Sends each request twice, accepting XML and JSON, and expects its error.
 #[track_caller]
 pub fn refused(node: &cluster_tests::Node, refusals: Refusals) {
     for (method, path, body, (status, exception, message, resource)) in refusals {
@@ -69,7 +69,7 @@ pub fn users(node: &cluster_tests::Node, names: &[&str]) {
         .is(201);
 }
 
-/// The JSON answer to a `GET`.
+/// The JSON response to a `GET`.
 #[track_caller]
 pub fn json(node: &cluster_tests::Node, path: &str) -> String {
     let answer = node.client().json().get(path);

@@ -105,7 +105,7 @@ fn requests_are_counted_by_the_template_of_their_path() {
 #[test]
 fn values_change_with_the_node() {
     let node = Node::start();
-    // Times and the index of the log are recorded after the answer.
+    // Timings and the log index are recorded after the response is sent.
     let entries = |page: &Scrape| page.value("hearth_apply_entries_sum").unwrap();
     let index =
         |page: &Scrape, what: &str| page.value(&format!("hearth_raft_{what}_index")).unwrap();

@@ -1,4 +1,4 @@
-//! Pages, order, filters and fields of lists.
+//! Pagination, sorting, filtering and field selection of lists.
 
 use cluster_tests::{Client, Node, Response};
 
@@ -11,7 +11,7 @@ fn next(page: &Response) -> Option<String> {
     Some(address.to_owned())
 }
 
-/// All pages, and where each is in the log. `between` is called before each but the first.
+/// All pages, each with its feed position. `between` is called before each but the first.
 fn pages(client: &Client, path: &str, mut between: impl FnMut()) -> Vec<(String, String)> {
     let (mut all, mut path) = (Vec::new(), Some(path.to_owned()));
     while let Some(address) = path {
@@ -27,7 +27,7 @@ fn pages(client: &Client, path: &str, mut between: impl FnMut()) -> Vec<(String,
     all
 }
 
-/// What is within the list of a body.
+/// The text of the list items in a body.
 fn items(body: &str) -> &str {
     let within = |begin: &str, end: &str| Some(body.split_once(begin)?.1.rsplit_once(end)?.0);
     within(":[", "]}")

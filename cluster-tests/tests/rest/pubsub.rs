@@ -1,4 +1,4 @@
-//! What is published, as administrators list, read and remove it.
+//! How administrators list, read and remove PubSub and PEP items.
 
 use cluster_tests::browser::Browser;
 use cluster_tests::{Node, Response};
@@ -8,9 +8,9 @@ use crate::users;
 
 const DATA: &str = "urn:xmpp:avatar:data";
 const GIF: &str = "R0lGODlhAQABAAAAACwAAAAAAQABAAACAkQBADs=";
-/// The name of the picture: its SHA-1.
+/// The item id of the image: its SHA-1.
 const GIF_ID: &str = "9308b707723d229540d5dc17671124407fa2ca82";
-/// A picture in which a script could be.
+/// An image format that can contain scripts.
 const SVG: &str = "PHN2ZyB4bWxucz0naHR0cDovL3d3dy53My5vcmcvMjAwMC9zdmcnLz4=";
 
 fn own(node: &Node, method: &str, path: &str) -> Response {
@@ -64,7 +64,7 @@ fn the_console_shows_real_pictures_and_no_markup() {
     assert!(browser.page("user?name=mira").contains(picture));
     let shown = browser.open(picture);
     assert_eq!(shown.status, 200);
-    // The user says that it is a PNG.
+    // The vCard claims that it is a PNG.
     assert_eq!(shown.header("content-type"), Some("image/gif"));
     assert_eq!(shown.header("x-content-type-options"), Some("nosniff"));
     let policy = shown.header("content-security-policy");

@@ -76,7 +76,7 @@ fn every_answer_has_the_headers_of_the_api() {
         assert_eq!(answer.header("access-control-allow-origin"), Some("*"));
         let allowed = answer.header("access-control-allow-headers").unwrap();
         let allowed: Vec<&str> = allowed.split(", ").collect();
-        // The first four are Openfire's. Browsers send the others only if they are named.
+        // The first four are Openfire's. Browsers send the others only if they are listed.
         let own = [
             "if-match",
             "if-none-match",
@@ -196,8 +196,8 @@ fn a_changed_password_takes_effect_at_once() {
     );
 }
 
-/// The API can be closed to everybody by its own properties. Whoever can start the process opens it
-/// again.
+/// The API's own properties can lock everybody out. Anyone who can start the process can restore
+/// access.
 #[test]
 fn access_can_be_restored_at_a_start() {
     let dir = tempfile::tempdir().unwrap();
@@ -217,7 +217,7 @@ fn access_can_be_restored_at_a_start() {
             .is(201);
         assert!(
             matches!(node.client().get("/users").status, 401 | 403),
-            "{key} shuts the door"
+            "{key} blocks access"
         );
         assert!(node.stop().success());
         let node = Node::start_on(dir.path());
@@ -270,7 +270,8 @@ fn failed_logins_are_throttled() {
         [guess("b").status, guess("c").status, guess("d").status],
         [401, 401, 429]
     );
-    // A client whose credentials were verified lately is not locked out by others.
+    // A client whose credentials were recently verified is not locked out by the failures of
+    // others.
     assert_eq!(known.get("/users").status, 200);
     assert_eq!(node.client().get("/users").status, 200);
 }

@@ -1,4 +1,4 @@
-//! Administrators and assistants, at the API and in the console.
+//! Administrators and delegated administrators, in the API and in the console.
 
 use cluster_tests::browser::Browser;
 use cluster_tests::{Client, Node, Response};
@@ -152,7 +152,7 @@ fn the_console_shows_an_assistant_what_he_may_see_and_do() {
     }
     let tea = [("name", "tea"), ("owner", "ben")];
     assert_eq!(mira.submit("new-room", "create", &tea).status, 303);
-    // A form that was open before his rights ended.
+    // A form that was opened before the permissions were revoked.
     let (to, hidden) = cluster_tests::browser::form(&mira.page("new-room"), "create");
     admin.submit(page, "release", &[]);
     let hidden = hidden

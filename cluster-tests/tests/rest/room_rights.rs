@@ -1,4 +1,4 @@
-//! Who may create rooms, which switches there are, and what the audit log says of it.
+//! Who may create rooms, the related properties, and the audit log entries for rooms.
 
 use cluster_tests::{Client, Node, Response};
 

@@ -1,4 +1,4 @@
-//! Contact lists.
+//! Rosters.
 
 use cluster_tests::Node;
 

@@ -1,4 +1,4 @@
-//! Lists of people in CSV.
+//! CSV user import.
 
 use cluster_tests::{Node, Response};
 use serde_json::{Value, json};

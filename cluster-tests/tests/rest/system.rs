@@ -449,10 +449,10 @@ fn no_path_avoids_authentication() {
     for path in tries {
         assert_eq!(node.stranger().get(path).status, 401, "{path}");
     }
-    // A path below an open one is not found, with or without credentials.
+    // A path below a public one is not found, with or without credentials.
     for path in ["/system/liveness/none", "/system/liveness/../properties"] {
         assert_eq!(node.stranger().get(path).status, 404, "{path}");
     }
-    // Matrix parameters are dropped, also from open paths.
+    // Matrix parameters are dropped, also from public paths.
     assert_eq!(node.stranger().get("/system;a=b/liveness;c=d").status, 200);
 }

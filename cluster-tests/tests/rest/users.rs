@@ -258,7 +258,7 @@ fn users_are_listed_searched_and_found_by_property() {
     assert_eq!(names("?propertyKey=shift&propertyValue=night"), ["mira"]);
     assert_eq!(names("?propertyKey=shift&propertyValue"), ["miro"]);
     assert_eq!(names("?propertyKey=Shift"), [""; 0]);
-    // Letters need not be encoded either.
+    // Non-ASCII characters need not be encoded either.
     let accented = r#"{"username":"bärbel","password":"x"}"#;
     node.client().body("POST", "/users", accented).is(201);
     assert_eq!(names("?search=bä"), ["bärbel"]);
@@ -363,7 +363,7 @@ fn many_passwords_take_longer_than_one_request_may() {
     client.body("POST", "/users", &many(600)).is(201);
     let took = began.elapsed();
     assert!(took > Duration::from_secs(1), "{took:?} proves nothing");
-    // A name that is taken is found before the passwords are hashed.
+    // A duplicate name is detected before the passwords are hashed.
     let began = Instant::now();
     client
         .body("POST", "/users", &many(601))
@@ -589,7 +589,7 @@ fn a_renamed_user_keeps_administration_and_lockout() {
     assert_eq!(
         status("mira", "secret"),
         401,
-        "the right is gone with the account"
+        "the permission is deleted with the account"
     );
 }
 

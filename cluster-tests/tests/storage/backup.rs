@@ -1,4 +1,4 @@
-//! Backups, as an operator makes, checks and restores them.
+//! Creating, verifying and restoring backups from the command line.
 
 use std::fs;
 use std::io::Write;
@@ -31,7 +31,7 @@ fn word(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-/// Runs a command that must succeed. Returns what it said.
+/// Runs a command that must succeed. Returns its output.
 #[track_caller]
 fn done(mut command: Command) -> String {
     let Output {
@@ -44,7 +44,7 @@ fn done(mut command: Command) -> String {
     String::from_utf8(stdout).unwrap()
 }
 
-/// Runs a command that must fail. Returns its one line.
+/// Runs a command that must fail. Returns its one-line error.
 #[track_caller]
 fn refused(mut command: Command) -> String {
     let output = command.output().unwrap();
@@ -69,14 +69,14 @@ fn restore(file: &Path, to: &Path) {
     assert!(said.contains("new cluster"), "{said}");
 }
 
-/// An answer with a body.
+/// Asserts a 2xx status.
 #[track_caller]
 fn given(answer: Response) -> Response {
     assert!((200..300).contains(&answer.status), "{}", answer.text());
     answer
 }
 
-/// Fills a node with something of every kind, and returns what a backup of it has.
+/// Fills a node with data of every kind, and returns a backup of it.
 fn sample(node: &Node) -> Vec<u8> {
     let client = node.client();
     for (path, body) in [
@@ -120,7 +120,7 @@ fn sample(node: &Node) -> Vec<u8> {
             let text = format!("<message to='u1@example.org' type='chat' id='m{n}'><body>message {n}</body></message>");
             ann.send(&text).await.unwrap();
         }
-        // The answer comes after the messages were taken.
+        // The ping is answered after the messages have been processed.
         ann.send("<iq type='get' id='p' to='example.org'><ping xmlns='urn:xmpp:ping'/></iq></stream:stream>").await.unwrap();
         ann.incoming.until("</stream:stream>").await.unwrap();
     });
@@ -135,7 +135,7 @@ fn sample(node: &Node) -> Vec<u8> {
     given(client.absolute("GET", "/hearth/v1/backup", None)).body
 }
 
-/// What the API answers about everything that [`sample`] made.
+/// The API's responses for everything that [`sample`] created.
 fn answers(client: &Client) -> Vec<String> {
     let client = client.clone().json();
     let paths = [
@@ -182,7 +182,7 @@ fn a_restored_node_gives_the_same_answers_and_has_the_same_checksum() {
     assert!(node.stop().success());
 }
 
-/// Ends the writers, also when the test fails before.
+/// Stops the writers, even if the test fails early.
 struct Stop<'s>(&'s AtomicBool);
 
 impl Drop for Stop<'_> {
@@ -191,8 +191,8 @@ impl Drop for Stop<'_> {
     }
 }
 
-/// Writers count up. The backup may have a little more than what was acknowledged before it, and
-/// nothing that came after it.
+/// Writers write increasing counters. The backup must contain everything acknowledged before it
+/// began, may contain a little more, and nothing written after it ended.
 #[test]
 fn a_backup_under_load_has_all_that_was_acknowledged_before() {
     const WRITERS: usize = 8;
@@ -269,9 +269,9 @@ fn a_backup_that_is_no_good_is_refused_with_the_cause() {
         bytes
     };
     for (content, cause) in [
-        (bytes[..bytes.len() / 2].to_vec(), "cut off"),
-        (bytes[..bytes.len() - 1].to_vec(), "cut off"),
-        (changed(0), "no backup"),
+        (bytes[..bytes.len() / 2].to_vec(), "is truncated"),
+        (bytes[..bytes.len() - 1].to_vec(), "is truncated"),
+        (changed(0), "not a backup"),
         (changed(9), "damaged"),
         (changed(40), "damaged"),
         (changed(bytes.len() / 2), "damaged"),
@@ -408,7 +408,7 @@ fn released(format: &str) -> PathBuf {
     folder.join(format).join("backup")
 }
 
-/// One backup for each format. What they hold was made by [`sample`].
+/// There is one backup for each format, with the data from [`sample`].
 #[test]
 fn backups_of_every_format_are_restored() {
     for format in ["1", "2"] {
@@ -434,7 +434,7 @@ fn backups_of_every_format_are_restored() {
     }
 }
 
-/// For a format that is in no release yet, whenever it grows. `HEARTH_FORMAT` names it.
+/// Run this whenever an unreleased format grows. `HEARTH_FORMAT` names the format.
 #[test]
 #[ignore = "writes a file of the repository"]
 fn write_backup() {

@@ -1,4 +1,4 @@
-//! The commands that ask a running node, as a person or a script uses them.
+//! The commands that call a running node, as an operator or a script uses them.
 
 use std::fs::{self, Permissions};
 use std::io::Write;
@@ -10,14 +10,14 @@ use std::process::{Command, Stdio};
 use cluster_tests::node::{SECRET, binary};
 use cluster_tests::{Node, skip};
 
-/// How a command ended, and what it said.
+/// A command's exit status and output.
 struct Said {
     status: i32,
     out: String,
     err: String,
 }
 
-/// A command with nothing set up but a home.
+/// A command with an empty environment except for `HOME`.
 fn command(home: &Path, line: &str) -> Command {
     let mut command = Command::new(binary());
     command
@@ -51,7 +51,7 @@ fn hearth(node: &Node, line: &str, input: &str) -> Said {
     run(command, input)
 }
 
-/// Each line: the command, what it reads, and what it must print.
+/// Each entry: the command, its standard input, and its expected output.
 const TOUR: &[(&str, &str, &str)] = &[
     (
         "user create mira --name Mira_Holt --property shift=night --password-file -",

@@ -26,7 +26,7 @@ fn filled(dice: &mut Dice, dir: &Path) -> Held {
     let node = start();
     load.check_and_retry(&node);
     fatten(&node, &data, 40);
-    // All writers have their answers, so every part of the log matters.
+    // All writers have received their responses, so every part of the log matters.
     let node = load.run(node, Duration::from_millis(500), |node| node);
     // A snapshot has replaced the old log. Without it data would be missing.
     wait_for("the log to be purged", Duration::from_secs(60), || {
@@ -145,7 +145,7 @@ fn pick<'a>(files: &[&'a PathBuf], dice: &mut Dice) -> &'a Path {
 
 fn bend(file: &Path, dice: &mut Dice) -> String {
     let mut bytes = fs::read(file).unwrap();
-    // The file is longer than its contents. Damage behind them has no effect.
+    // The file is longer than its contents. Damage after them has no effect.
     let used = bytes
         .iter()
         .rposition(|byte| *byte != 0)
@@ -276,7 +276,7 @@ fn a_damaged_file_is_reported_in_one_line() {
         let again = refusal(serve(&bent));
         assert!(
             again.contains(words),
-            "the second start says otherwise: {again}"
+            "the second start reports a different error: {again}"
         );
         fs::remove_dir_all(&bent).unwrap();
     };
@@ -293,7 +293,7 @@ fn a_damaged_file_is_reported_in_one_line() {
 
     says(&|dir| cut_newest(&dir.join("log/db")), "is damaged");
     says(&|dir| cut(dir.join("log/db"), 0), "is damaged");
-    // sled panics at this one: two segments claim the same place.
+    // sled panics on this one: two segments claim the same position.
     says(
         &|dir| twin_segments(&dir.join("log/db")),
         "is damaged (sled at",

@@ -1,4 +1,4 @@
-//! A full disk, and a service manager that starts the node on it again and again.
+//! A full disk, with a service manager that keeps restarting the node.
 
 use cluster_tests::node::serve;
 use cluster_tests::small_disk::SmallDisk;

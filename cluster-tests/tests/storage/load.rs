@@ -7,8 +7,8 @@ use cluster_tests::{Client, Node};
 
 use super::tools::Dice;
 
-/// A client that writes to its own users. It knows which changes were acknowledged, and which are
-/// open.
+/// A client that writes to its own users. It tracks which changes were acknowledged and which is
+/// pending.
 pub struct Writer {
     name: String,
     dice: Dice,
@@ -79,7 +79,7 @@ impl Writer {
         )
     }
 
-    /// Writes until told to stop, or until the node dies.
+    /// Writes until `stop` is set or the node dies.
     pub fn run(&mut self, client: &Client, stop: &AtomicBool) {
         while !stop.load(Ordering::Relaxed) {
             let write = self.choose();
@@ -102,8 +102,8 @@ impl Writer {
         }
     }
 
-    /// Sends a write under its key. Fails the test if the answer is not a success. Returns an error
-    /// if there is none.
+    /// Sends a write with its idempotency key. Fails the test if the response is not a success.
+    /// Returns an error if there is no response.
     fn send(&self, client: &Client, write: &Write) -> Result<(), ()> {
         let client = client
             .clone()
@@ -158,7 +158,7 @@ impl Writer {
         self.acknowledged += 1;
     }
 
-    /// Expects every acknowledged change. An open one must be there completely or not at all.
+    /// Expects every acknowledged change. A pending one must be applied completely or not at all.
     pub fn check(&self, client: &Client) {
         let client = client.clone().json();
         let found = client.get(&format!("/users/{}", self.name)).value();
@@ -168,7 +168,7 @@ impl Writer {
         let under_way = matches!(self.pending, Some(Write::Update(pending)) if pending == n);
         assert!(
             n == self.value || under_way,
-            "{}: {n} is there, {} was acknowledged, {:?} was under way",
+            "{}: {n} is there, {} was acknowledged, {:?} was in flight",
             self.name,
             self.value,
             self.pending
@@ -198,7 +198,7 @@ impl Writer {
         }
     }
 
-    /// Repeats the open request under the same key.
+    /// Retries the pending request with the same idempotency key.
     pub fn retry(&mut self, client: &Client) {
         if let Some(write) = self.pending.clone() {
             self.send(client, &write).expect("a running node answers");
@@ -223,7 +223,7 @@ impl Load {
         }
     }
 
-    /// Writes for a while, then calls `end` while the writers go on.
+    /// Writes for a while, then calls `end` while the writers are still running.
     pub fn run<T>(&mut self, node: Node, time: Duration, end: impl FnOnce(Node) -> T) -> T {
         let (client, stop) = (node.client(), AtomicBool::new(false));
         std::thread::scope(|scope| {

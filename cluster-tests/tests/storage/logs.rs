@@ -1,4 +1,4 @@
-//! The log of a node has no secrets, and its lines are readable by machines.
+//! A node's log contains no secrets, and its lines are machine-readable.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -1,5 +1,5 @@
-//! What the disk has after a crash, a power cut, damage or a mistake; and how a node starts and
-//! stops.
+//! Durability after a crash, a power cut, corruption or an operator error; and how a node starts
+//! and stops.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod backup;

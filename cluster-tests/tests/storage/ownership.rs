@@ -12,7 +12,7 @@ use super::tools::{held, refusal, state};
 /// The user `nobody`.
 const SERVICE: u32 = 65_534;
 
-/// What below a directory does not belong to the service.
+/// The paths in a directory tree that the service user does not own.
 fn foreign(dir: &Path) -> Vec<String> {
     let mut found = Vec::new();
     for file in fs::read_dir(dir).unwrap() {

@@ -50,7 +50,7 @@ fn a_directory_in_use_is_refused() {
     assert_eq!(
         node.client().get("/users/admin").status,
         200,
-        "the first goes on"
+        "the first process keeps serving"
     );
     assert!(node.stop().success());
 }
@@ -90,7 +90,7 @@ fn a_certificate_that_cannot_be_used_is_refused_before_anything_is_made() {
     assert!(!data.exists(), "nothing is made");
 }
 
-/// These are found out when the node has threads for XMPP clients already.
+/// These errors are detected after the node has started its threads for XMPP clients.
 #[test]
 fn a_port_of_its_own_that_is_taken_is_told_in_one_line() {
     let dir = tempfile::tempdir().unwrap();

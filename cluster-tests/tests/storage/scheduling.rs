@@ -51,8 +51,8 @@ fn threads(process: &str) -> Vec<(i32, u32)> {
         .collect()
 }
 
-/// The policies of all threads of a node that is started like this, with the niceness relative to
-/// ours.
+/// Starts a node through `wrapper`. Returns the niceness and policy, which all its threads must
+/// share.
 fn started(wrapper: &[&str]) -> (i32, u32) {
     let dir = tempfile::tempdir().unwrap();
     let node = behind(wrapper, dir.path());

@@ -1,4 +1,4 @@
-//! The space of purged entries is given back, and no crash meanwhile loses a write.
+//! The space of purged entries is reclaimed, and a crash during that loses no write.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -32,7 +32,7 @@ impl Writer {
         Node::spawn(serve_with(&self.data, store), &self.data)
     }
 
-    /// Writes until `is_done` says so of sled's file.
+    /// Writes until `is_done` returns true for sled's file.
     fn write_until(&mut self, node: &Node, mut is_done: impl FnMut(fs::Metadata) -> bool) {
         let value = "0123456789abcdef".repeat(240);
         let property = |i| json!({ "key": format!("k{i}"), "value": value });
@@ -51,7 +51,7 @@ impl Writer {
     }
 }
 
-/// By itself sled's file grows by more than half of all that is written, for ever.
+/// Left alone, sled's file grows without bound, by more than half of all bytes written.
 #[test]
 fn the_space_of_purged_entries_is_given_back() {
     let dir = tempfile::tempdir().unwrap();

@@ -28,7 +28,8 @@ fn message(from: usize, to: usize, at: i64) -> Message {
 struct Server {
     world: World,
     book: Book,
-    /// Sender, recipient and time of all messages, oldest first. The dump has the first `dumped`.
+    /// Sender, recipient and time of all messages, oldest first. The first `dumped` of them are in
+    /// the dump.
     sent: Vec<(usize, usize, i64)>,
     dumped: usize,
 }

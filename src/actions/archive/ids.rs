@@ -1,7 +1,8 @@
-//! The ids by which clients know the messages of an archive.
+//! The opaque ids under which clients know archived messages.
 //!
-//! Messages are numbered in one order for all users. A number would tell how much the others write,
-//! so it is hidden (XEP-0313 §3, XEP-0359 §6). It can be found again without a list.
+//! Messages are numbered in one sequence for all users. The number would reveal how much others
+//! write, so it is encrypted (XEP-0313 §3, XEP-0359 §6). An id can be decoded without a lookup
+//! table.
 
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -10,10 +11,10 @@ use crate::actions::Service;
 use crate::state::State;
 use crate::state::messages::Messages;
 
-/// The bytes of a number.
+/// The size of a message number in bytes.
 const SIZE: usize = 8;
 
-/// Makes ids, and reads them.
+/// Encodes and decodes archive ids.
 pub struct ArchiveIds<'s> {
     key: Option<Hmac<Sha256>>,
     messages: &'s Messages,
@@ -28,11 +29,12 @@ impl Service {
 impl<'s> ArchiveIds<'s> {
     /// See [`Service::archive_ids`].
     pub fn new(secret: &str, messages: &'s Messages) -> Self {
-        let key = Hmac::new_from_slice(secret.as_bytes()).ok(); // a key of any length is right
+        let key = Hmac::new_from_slice(secret.as_bytes()).ok(); // HMAC accepts keys of any length
         Self { key, messages }
     }
 
-    /// The id of a message. It never changes: messages of old have their number.
+    /// The id of a message. Ids never change, so messages from before opaque ids keep their plain
+    /// number.
     pub fn of(&self, number: u64) -> String {
         if self.messages.is_known_by_number(number) {
             return number.to_string();
@@ -43,7 +45,7 @@ impl<'s> ArchiveIds<'s> {
         data_encoding::HEXLOWER.encode(&[seal, hidden].concat())
     }
 
-    /// The message that an id names; `None` if there cannot be one.
+    /// The message number that an id encodes; `None` if the id is invalid.
     pub fn number(&self, id: &str) -> Option<u64> {
         let id = id.trim();
         if let Ok(number) = id.parse() {
@@ -56,7 +58,7 @@ impl<'s> ArchiveIds<'s> {
         (self.of(number) == id).then_some(number)
     }
 
-    /// Hides the number, or shows it again.
+    /// Masks or unmasks the number with a keystream derived from the tag.
     fn hide(&self, seal: [u8; SIZE], number: [u8; SIZE]) -> [u8; SIZE] {
         let mask = self.hash("number of a message", seal);
         std::array::from_fn(|at| number[at] ^ mask[at])
@@ -87,7 +89,7 @@ mod tests {
             assert_eq!(ids.number(id), Some(number));
             assert_eq!(id.len(), 4 * SIZE);
         }
-        assert!(!all.is_sorted(), "the order shows");
+        assert!(!all.is_sorted(), "the ids reveal the order");
         let other = ArchiveIds::new("another secret", &messages);
         assert_eq!(other.number(&all[0]), None);
         for wrong in ["", "8", "ff", &all[0].to_uppercase(), &all[0][2..]] {

@@ -1,4 +1,4 @@
-//! The archive of a user: its messages by contact, by time and by number.
+//! Queries on the message archive (MAM, XEP-0313) of a user or room: by contact, time and id.
 
 #[cfg(test)]
 mod backfill_tests;
@@ -28,7 +28,7 @@ use crate::state::{Ledger, State};
 
 use super::{Service, ServiceError};
 
-/// The most messages in one page.
+/// The maximum number of messages in one page.
 pub const PAGE_MAX: usize = 100;
 /// How many queries run at once. Each blocks a thread.
 const QUERIES_MAX: usize = 8;
@@ -43,15 +43,15 @@ pub enum Owner {
     Room(BareJid, u64),
 }
 
-/// Which messages are wanted.
+/// The filters and paging of an archive query.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Query {
-    /// Only messages from or to this JID. A bare one stands for all clients of that user. In a room
-    /// it is the address of an occupant, or a real JID.
+    /// Only messages from or to this JID. A bare JID matches all resources of that user. For a
+    /// room, it is an occupant JID or a real JID.
     pub with: Option<Jid>,
-    /// Only messages from then on.
+    /// Only messages from this time on.
     pub start: Option<Timestamp>,
-    /// Only messages up to then.
+    /// Only messages up to this time.
     pub end: Option<Timestamp>,
     /// Only messages after all of these.
     pub after: Vec<u64>,
@@ -59,24 +59,24 @@ pub struct Query {
     pub before: Vec<u64>,
     /// Only these messages.
     pub ids: Vec<u64>,
-    /// The newest of them are wanted, not the oldest.
+    /// Whether to page backwards from the newest message.
     pub from_end: bool,
-    /// How many are wanted, at most [`PAGE_MAX`]. With 0 they are only counted.
+    /// The page size, at most [`PAGE_MAX`]. With 0, the messages are only counted.
     pub limit: usize,
 }
 
-/// Some of the messages that a query asks for.
+/// One page of the results of a query.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Page {
-    /// With their numbers, the oldest first.
+    /// The messages with their ids, oldest first.
     pub messages: Vec<(u64, Archived)>,
     /// Whether there are no more in this direction.
     pub is_complete: bool,
-    /// How many there are in all, if that is easy to say.
+    /// The total number of results, if it is cheap to determine.
     pub count: Option<usize>,
 }
 
-/// A message and its time.
+/// The id and time of the oldest or newest message.
 pub type End = (u64, Timestamp);
 
 #[derive(Debug, thiserror::Error)]
@@ -94,7 +94,7 @@ impl Service {
     /// Reads a page from an archive.
     ///
     /// # Errors
-    /// The inner one if the query cannot be answered, the outer one if this node cannot try.
+    /// The inner error means that the query failed, the outer one that it could not be run.
     pub async fn archive_page(
         &self,
         owner: Owner,
@@ -116,14 +116,14 @@ impl Service {
         self.read_archive(owner, read).await
     }
 
-    /// The archive as this state knows it.
+    /// A view of the archive as of this state.
     ///
     /// # Errors
-    /// Its index is not ready.
+    /// The archive index is not ready.
     pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
         let index = &self.parts.archive_index;
         if !index.is_ready().await {
-            let why = "the index of the archive is being made";
+            let why = "the archive index is still being built";
             return Err(ServiceError::NotNow(why.into()));
         }
         let index = Arc::new(index.clone());

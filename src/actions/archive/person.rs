@@ -1,5 +1,5 @@
-//! Finds what the archive has of a person: the messages in the own archive, and what the person has
-//! written elsewhere. Everything here blocks.
+//! Finds all archived data of a user: the messages in the user's own archive, and those that the
+//! user wrote elsewhere. All functions block.
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,7 +16,7 @@ use crate::state::{Ledger, Mark, State};
 /// How many messages are looked up at a time.
 const STEP: usize = 256;
 
-/// A message with the marks under which others find it.
+/// An archived message with its index keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
     pub id: u64,
@@ -32,13 +32,13 @@ pub struct Archive {
 }
 
 impl Archive {
-    /// The messages that a user finds, oldest first.
+    /// The messages in a user's archive, oldest first.
     pub fn of(&self, username: &Localpart) -> impl Iterator<Item = io::Result<Found>> {
         let mark = self.state.messages.archives.mark(username, None);
         self.with(mark, self.state.ledger_keys(Ledger::Archive))
     }
 
-    /// The messages that a user finds of the conversation with one contact.
+    /// The messages in a user's archive that were exchanged with one contact.
     pub fn conversation(
         &self,
         username: &Localpart,
@@ -48,8 +48,8 @@ impl Archive {
         self.with(mark, self.state.ledger_keys(Ledger::Archive))
     }
 
-    /// What a user has written that is not in the own archive: messages to rooms, and text that no
-    /// archive may list.
+    /// The messages that a user wrote but that are not in the user's own archive: messages to
+    /// rooms, and those that no archive may list.
     pub fn written_elsewhere(
         &self,
         username: &Localpart,
@@ -57,7 +57,8 @@ impl Archive {
     ) -> impl Iterator<Item = io::Result<Found>> {
         let all = self.state.ledger_keys(Ledger::Archive);
         let messages = &self.state.messages;
-        // In format 1 authors had no mark. Then only rooms know them, by their address.
+        // Format 1 had no index key for authors. Such messages can only be found per room, by the
+        // sender's JID.
         let border = messages.first_signed().clamp(all.start, all.end);
         let (old, new) = (all.start..border, border..all.end);
         let rooms = self.state.rooms.iter().filter(move |_| !old.is_empty());
@@ -68,7 +69,8 @@ impl Archive {
         said.chain(self.with(messages.archives.written(username), new))
     }
 
-    /// The messages that were said in a room to everybody. `since` tells it from an older one.
+    /// The public messages of a room. `since` distinguishes it from an earlier room with the same
+    /// JID.
     pub fn of_room(
         &self,
         room: &BareJid,
@@ -101,7 +103,7 @@ impl Archive {
     }
 }
 
-/// The numbers of the messages with a mark, in steps.
+/// The ids of the messages with an index key, fetched in batches.
 fn marked(
     index: Arc<dyn FindByMark>,
     mark: Mark,

@@ -1,4 +1,4 @@
-//! Reads the archive of one user from disk. Everything here blocks.
+//! Reads the archive of one user or room from disk. All functions block.
 
 use std::io;
 use std::ops::Range;
@@ -13,17 +13,17 @@ use crate::state::{Mark, encoding};
 
 /// A page ends when its messages have this many bytes.
 const PAGE_BYTES: usize = 256 * 1024;
-/// How many messages one query can read. Only if it asks for one client of a contact, it reads more
-/// than it returns.
+/// How many messages one query may read. A query reads more than it returns only if it filters by a
+/// contact's full JID.
 const READ_MAX: usize = 5_000;
-/// Messages are not counted any further.
+/// Counting stops at this many messages.
 const COUNTED_MAX: usize = 10_000;
 
-/// The archive of a user. See the module.
+/// Runs queries on the archive of one owner.
 pub struct Reader {
     pub ledger: Arc<dyn LedgerReader>,
     pub index: Arc<dyn FindByMark>,
-    /// The messages of all users.
+    /// The id range of all archived messages, across all users.
     pub archived: Range<u64>,
     pub erased: Erased,
     pub times: Times,
@@ -34,7 +34,7 @@ pub struct Reader {
 
 impl Reader {
     pub fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
-        // An erased message still has its place among the others.
+        // An erased message is still a valid paging cursor.
         let places = query.after.iter().chain(&query.before);
         let places = places.filter(|id| !self.erased.contains(**id));
         for id in places.chain(&query.ids) {
@@ -113,7 +113,7 @@ impl Reader {
         }
     }
 
-    /// The messages that the query names, as far as the rest of it allows.
+    /// The messages whose ids the query lists, subject to its other filters.
     fn named(&self, query: &Query, segments: &[Segment]) -> Result<Page, ArchiveError> {
         let mut ids = query.ids.clone();
         ids.sort_unstable();
@@ -148,7 +148,7 @@ impl Reader {
         }
     }
 
-    /// The message must be in the archive of this user.
+    /// Checks that the message is in the owner's archive.
     fn check(&self, id: u64) -> Result<(), ArchiveError> {
         let is_there = self.archived.contains(&id) && !self.erased.contains(id) && {
             let found = self
@@ -191,7 +191,7 @@ impl Reader {
         Ok(kept)
     }
 
-    /// The parts of the archive, of all users, that the query covers, oldest first.
+    /// The segments of the global archive that the query covers, oldest first.
     fn segments(&self, query: &Query) -> io::Result<Vec<Segment>> {
         let timeline = Timeline {
             ledger: &*self.ledger,
@@ -266,7 +266,7 @@ pub fn decode(id: u64, stored: &[u8]) -> io::Result<Archived> {
 }
 
 impl Query {
-    /// Whether the message is of the time, and from or to the JID, that is asked for.
+    /// Whether the message matches the query's time range and `with` filter.
     fn wants(&self, archived: &Archived) -> bool {
         if self.start.is_some_and(|start| archived.at < start)
             || self.end.is_some_and(|end| archived.at > end)

@@ -1,5 +1,5 @@
-//! Purges the oldest messages from the archive: those that are older than the configuration says,
-//! and those beyond its number. Old files, audit entries and changes expire on the same schedule.
+//! Archive retention: purges messages that exceed the configured age or count. Old files, audit
+//! entries and change feed entries expire on the same schedule.
 
 use std::io;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::state::{Command, State};
 
 const RETENTION_INTERVAL: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// How far the clock may be ahead of the newest messages.
+/// How far the clock may be ahead of the newest messages and still be trusted.
 const DOUBT: Duration = Duration::from_millis(JUMP.unsigned_abs());
 
 /// Starts one worker for each kind of data, so that a failure of one delays no other.
@@ -50,16 +50,16 @@ pub fn start_retention(service: &Arc<Service>) {
 
 impl Service {
     /// Waits until this node has applied all committed entries, since a new leader may not know the
-    /// current retention periods yet. Then returns the time by which ages are judged.
+    /// current retention periods yet. Then returns the time against which ages are measured.
     async fn retention_time(&self, began: Instant) -> Result<Timestamp, ServiceError> {
         self.read().await?;
         Ok(self.earliest_time(began.elapsed()))
     }
 
-    /// The time by which the age of things is judged.
+    /// The time against which ages are measured.
     ///
-    /// A clock may be ahead, so the time of the newest messages and how long this node has run say how
-    /// late it can be at most.
+    /// The clock may be ahead, so the result is capped by the time of the newest messages plus this
+    /// node's uptime.
     fn earliest_time(&self, runs_for: Duration) -> Timestamp {
         match self.local().messages.times.trusted() {
             Timestamp(0) => Timestamp::now(), // there was no message yet
@@ -75,10 +75,10 @@ impl Service {
         }
     }
 
-    /// Forgets all messages that are too old or too many.
+    /// Purges the messages that exceed the age or count limit.
     ///
     /// # Errors
-    /// The disk failed, or the cluster cannot answer.
+    /// The disk failed, or the cluster is unavailable.
     async fn purge_archive(&self, time: Timestamp) -> Result<(), ServiceError> {
         let cutoff = self.archive_cutoff(time);
         let state = self.local();
@@ -105,7 +105,7 @@ impl Service {
         Ok(())
     }
 
-    /// A purge removes only the lowest numbers, so expired backfilled messages are erased one by one.
+    /// A purge removes only the lowest ids, so expired backfilled messages are erased individually.
     async fn erase_segment(&self, state: &State, segment: &Segment) -> Result<(), ServiceError> {
         let messages = &state.messages;
         let is_left = |id: &u64| messages.backfill.contains(*id) && !messages.erased.contains(*id);
@@ -128,7 +128,7 @@ impl Service {
     }
 }
 
-/// The number before which all regular messages have expired, and the expired backfilled ones.
+/// The id before which all regular messages have expired, and the expired backfilled segments.
 fn find_expired(
     ledger: &dyn LedgerReader,
     state: &State,

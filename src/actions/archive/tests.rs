@@ -15,7 +15,7 @@ use crate::state::messages::{Command, Erasure, Handling, Message, Messages};
 use crate::state::tests::arbitrary::config;
 use crate::state::{Collection, Context, Effect, Facts, LedgerPut, Mark};
 
-/// A ledger and its index in memory.
+/// An in-memory archive table and its index.
 #[derive(Clone, Default)]
 pub struct Book(pub BTreeMap<u64, LedgerPut>);
 
@@ -85,12 +85,12 @@ fn cx(index: u64, at: i64) -> Context {
     }
 }
 
-/// Archives a message from one to another at each of these times.
+/// Archives messages given as sender, recipient and time.
 fn archive(messages: &[(usize, usize, i64)]) -> (Reader, Vec<(u64, Archived)>) {
     archive_without(&[], messages)
 }
 
-/// Archives messages, and erases some by their number. Every other one of those is still on the disk.
+/// Archives messages, and erases some by id. Every other erased message is still on disk.
 fn archive_without(
     erased: &[u64],
     messages: &[(usize, usize, i64)],
@@ -148,7 +148,7 @@ fn archive_without(
     (reader, of_ann)
 }
 
-/// What the query must find: a plain search for the same.
+/// The expected result of the query, computed by a linear scan.
 fn expected(all: &[(u64, Archived)], query: &Query) -> (Vec<(u64, Archived)>, bool) {
     let own = |jid: &Jid| jid.node() == Some("ann");
     let is_wanted = |(id, one): &&(u64, Archived)| {
@@ -209,7 +209,7 @@ proptest! {
             let page = reader.page(&query).unwrap();
             let (messages, is_complete) = expected(&all, &query);
             prop_assert_eq!(&page.messages, &messages, "{:?}", &query);
-            // If a single client is asked for, another page may turn out to be empty.
+            // With a full JID filter, the next page may turn out to be empty.
             let has_client = query.with.is_some_and(|with| with.resource.is_some());
             prop_assert!(page.is_complete == is_complete || has_client && is_complete);
         }

@@ -1,4 +1,4 @@
-//! Finds messages by time, by bisecting the ledger. Everything here blocks.
+//! Finds archived messages by time, with a binary search of the archive table. All functions block.
 
 use std::io;
 use std::ops::Range;
@@ -55,7 +55,7 @@ impl Timeline<'_> {
         Ok(segment.ids.start)
     }
 
-    /// The parts of a segment within which times never go back.
+    /// The parts of a segment within which timestamps never decrease.
     fn runs(&self, segment: &Segment) -> Vec<Segment> {
         if segment.is_backfill {
             return vec![segment.clone()];

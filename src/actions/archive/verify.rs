@@ -16,13 +16,13 @@ use crate::state::{Mark, State};
 pub struct Expected {
     pub at: Timestamp,
     pub message: Message,
-    /// A mark for each archive that should list it. `None` only asks that it is stored.
+    /// An index key for each archive that should list it. `None` only requires that it is stored.
     pub marks: Vec<Option<Mark>>,
 }
 
 impl Service {
-    /// Returns for each message whether it is stored with all its marks. This reads everything
-    /// between the oldest and the newest of them, so they should be neighbours in the import.
+    /// Returns for each message whether it is stored with all its index keys. This reads everything
+    /// between the oldest and the newest of them, so they should be adjacent in the import.
     ///
     /// # Errors
     /// The archive cannot be read.
@@ -48,7 +48,8 @@ impl Service {
     }
 }
 
-/// Removes the marks that are found. A stored message counts for only one of several equal ones.
+/// Removes the index keys that are found. A stored message satisfies only one of several identical
+/// expectations.
 fn remove_found(
     archive: &Archive,
     ledger: &dyn LedgerReader,

@@ -1,4 +1,4 @@
-//! Lets old entries of the audit log expire, if a system property says after how many days.
+//! Audit log retention: expires old entries if a system property sets a retention period.
 
 use crate::base::clock::Timestamp;
 use crate::raft::LedgerReader;
@@ -12,10 +12,10 @@ use crate::actions::{Service, ServiceError};
 const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
-    /// Lets entries expire that are too old at this time.
+    /// Expires the entries that are older than the retention period at this time.
     ///
     /// # Errors
-    /// The log cannot be read, or the cluster cannot answer.
+    /// The log cannot be read, or the cluster is unavailable.
     pub async fn expire_audit(&self, at: Timestamp) -> Result<(), ServiceError> {
         let _kept = self.parts.backups.keep();
         let state = self.local();
@@ -29,7 +29,7 @@ impl Service {
         let Some(upto) = found.map_err(ServiceError::internal)? else {
             return Ok(());
         };
-        // Somebody may want to keep them from now on.
+        // The retention period may be extended concurrently, so require it to be unchanged.
         let (key, item) = (self.tag_key(), Item::Property(AUDIT_DAYS.key.into()));
         let unchanged = Precondition {
             matches: state.tag(&key, &item).map(|tag| Tags::These(vec![tag])),
@@ -44,8 +44,8 @@ impl Service {
     }
 }
 
-/// The newest entry from before that time. The one after it must follow from it, since the rest of the
-/// chain will begin there. The newest of all stays.
+/// The newest entry from before that time. The next entry must chain to it, since the remaining
+/// hash chain will start there. The newest entry of the log never expires.
 fn last_before(
     ledger: &dyn LedgerReader,
     audit: &Audit,

@@ -12,7 +12,7 @@ use crate::base::jid::Domain;
 use crate::state::audit::NewEntry;
 use crate::state::{Collection, Context, Effect, encoding};
 
-/// A ledger in memory.
+/// An in-memory audit table.
 #[derive(Default)]
 pub struct Book(pub BTreeMap<u64, Bytes>);
 
@@ -36,7 +36,7 @@ impl LedgerReader for Book {
     }
 }
 
-/// `n` entries a second apart, by `ann` and `bob` in turn.
+/// A log of `n` entries one second apart, alternately by `ann` and `bob`.
 pub fn written(n: u64) -> (Book, Audit) {
     let (mut book, mut audit) = (Book::default(), Audit::default());
     for index in 1..=n {
@@ -185,7 +185,7 @@ fn only_entries_near_the_wanted_time_are_read() {
         ),
         expected
     );
-    // An old entry can be missing, because nobody reads it.
+    // An old entry may be missing, because this query does not read it.
     book.0.remove(&10_000);
     assert_eq!(
         ids(

@@ -1,8 +1,8 @@
-//! Checks a backup while it is read: whether this release can read each record, whether anything is
-//! missing, and whether the hashes of the audit log follow from each other.
+//! Validates a backup while it is read: this release can decode every record, nothing is missing,
+//! and the audit log's hash chain is intact.
 //!
-//! It looks at one record at a time. It keeps one bit for each erased message and the hash of each
-//! uploaded file.
+//! It processes one record at a time, and keeps only one bit per erased message and the hash of
+//! each uploaded file.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -16,18 +16,19 @@ use crate::state::files::FileHash;
 use crate::state::messages::Erased;
 use crate::state::{Checksum, Ledger, State, encoding};
 
-/// Passes on the records of a backup. The last one is followed by an error if something is missing.
+/// An iterator over the validated records of a backup. It ends with an error if something is
+/// missing.
 pub struct Inspection<R: Read> {
     records: BackupReader<R>,
     checksum: Checksum,
-    /// The ends of the audit log, as the state has them.
+    /// The start and head of the audit log according to the state.
     audit: Audit,
-    /// The newest entry so far.
+    /// The newest audit entry read so far.
     audited: Link,
-    /// The message that comes next, unless it is erased, and the one after the last.
+    /// The id of the next expected message, unless it is erased, and the id after the last message.
     archive: (u64, u64),
     erased: Erased,
-    /// The payloads that items have, and those that were found.
+    /// The payloads that items refer to, and those that were found.
     payloads: (Numbers, Numbers),
     /// The file that is being read.
     read: Option<(FileHash, Sha256)>,
@@ -36,7 +37,7 @@ pub struct Inspection<R: Read> {
     is_over: bool,
 }
 
-/// Tells a set of numbers from another one in little memory: how many there are, and their sum.
+/// A constant-size fingerprint of a set of numbers: their count and their sum.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Numbers(u64, u64);
 

@@ -1,4 +1,4 @@
-//! Backups of the whole cluster, which any node makes.
+//! Backups of the whole cluster, which any node can create.
 
 mod inspection;
 
@@ -19,18 +19,18 @@ use super::{AuditText, Caller, Service, ServiceError};
 pub use crate::raft::backup::{BackupReader, RestoreError, restore};
 pub use inspection::Inspection;
 
-/// What all backups are called at the end.
+/// The file extension of backups.
 pub const EXTENSION: &str = "backup";
 
-/// A file on its way to a client.
+/// A file that is streamed to a client.
 pub struct Download {
-    /// What it should be called.
+    /// The suggested file name.
     pub name: String,
-    /// An error is the last one, and the file is worth nothing then.
+    /// The contents. An error ends the stream and makes the file unusable.
     pub parts: BoxStream<'static, io::Result<Bytes>>,
 }
 
-/// A name for a backup of this moment. Names sort by time.
+/// The file name of a backup taken at this time. Names sort by time.
 pub fn file_name(time: Timestamp) -> String {
     let stamp = time.to_stamp();
     let second = stamp.split('.').next().unwrap_or_default();
@@ -38,13 +38,13 @@ pub fn file_name(time: Timestamp) -> String {
 }
 
 impl Service {
-    /// A backup with every write that was acknowledged before the call, on any node. With
-    /// `is_local` it has what this node knows, also without a majority.
+    /// Streams a backup with every write acknowledged by any node before the call. With `is_local`
+    /// it has this node's state instead, and works without a quorum.
     ///
     /// # Errors
-    /// The cluster cannot answer, or this node makes other backups already.
+    /// The cluster is unavailable, or this node is at its limit of concurrent backups.
     pub async fn backup(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
-        // Whoever has a backup has everything, so the log must name him.
+        // A backup exposes all data, so the audit log must record who took it.
         let text = AuditText::new("read a backup of everything");
         let noted = self.act(caller, text, Command::Audit(audit::Command::Note));
         match noted.await {
@@ -78,16 +78,16 @@ impl Service {
         })
     }
 
-    /// Why a node does not begin a download.
+    /// The error for a node that is at its limit of concurrent backups.
     pub(super) fn busy() -> ServiceError {
-        let why = "This node makes as many backups as it can. Ask another one, or later";
+        let why = "This node is at its limit of concurrent backups. Try another node, or try again later";
         ServiceError::NotNow(why.into())
     }
 
-    /// Notes that a client has a whole backup, where it belongs. Only he can know.
+    /// Records that a client has stored a complete backup, which only the client can know.
     ///
     /// # Errors
-    /// The cluster cannot answer, or writes a format that has no place for it.
+    /// The cluster is unavailable, or its store format cannot record this.
     pub async fn note_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
         let note = Command::Nodes(Nodes::BackedUp);
         self.act_unnoted(caller, note).await?;
@@ -95,7 +95,7 @@ impl Service {
     }
 }
 
-/// What people want to know of a backup.
+/// The record counts for the header of a backup.
 fn counts(state: &State) -> BTreeMap<String, u64> {
     let records = |ledger| {
         let keys = state.ledger_keys(ledger);

@@ -1,4 +1,4 @@
-//! Lets old entries of the feed expire. The log decides it, so that all nodes forget alike.
+//! Change feed retention. Expiry goes through the log, so that all nodes drop the same entries.
 
 use std::io;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use crate::state::changes::{Changes, Command as Change, Entry, Mark};
 const DAY: i64 = 24 * 3600 * 1000;
 
 impl Service {
-    /// Lets entries expire that are too old at this time, or too many.
+    /// Expires the entries that exceed the age or count limit at this time.
     ///
     /// # Errors
-    /// The ledger cannot be read, or the cluster cannot answer.
+    /// The table cannot be read, or the cluster is unavailable.
     pub async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
         let state = self.local();
         let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
@@ -37,7 +37,7 @@ impl Service {
     }
 }
 
-/// The newest entry that is from before this time, or has so many after it.
+/// The newest entry that is older than `before`, or has at least `max_entries` after it.
 fn last_to_expire(
     ledger: &dyn LedgerReader,
     changes: &Changes,
@@ -52,13 +52,13 @@ fn last_to_expire(
         let stored = ledger.get(Space::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
         let entry = entry.map_err(io::Error::other)?;
-        // Those from before a backup was restored are not there.
+        // Entries from before a restore are missing.
         match entry.is_none_or(|entry| entry.at.0 < before) {
             true => left.start = middle + 1,
             false => left.end = middle,
         }
     }
-    // Those that a restored backup lacks need no entry to name them.
+    // Entries that a restored backup lacks do not have to be expired.
     let expiring = all.start..left.start;
     let last = ledger.range(Space::Changes, expiring, Order::Descending, 1)?;
     let Some((number, bytes)) = last.first() else {
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn what_is_too_old_or_too_much_expires() {
-        // Entry n is of the log index 10 n, and of the second n.
+        // Entry n has log index 10n and is from second n.
         let (book, changes) = written(100);
         let upto = |before, most| {
             let found = last_to_expire(&book, &changes, before, most).unwrap();

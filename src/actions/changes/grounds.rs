@@ -1,5 +1,5 @@
-//! What the rights of a caller rest on. A stream ends when it changes, and its reader comes again
-//! with his credentials.
+//! A snapshot of the state that a caller's authorization depends on. A stream is closed when it
+//! changes, and the client has to reconnect and authenticate again.
 
 use std::sync::Arc;
 
@@ -12,8 +12,8 @@ use crate::state::State;
 use crate::state::keys::Key;
 use crate::state::users::User;
 
-/// Equal as long as nobody has changed the key, the account, or who may call the API. A thousand
-/// readers compare it after each change, so it is made without digests.
+/// Stays equal until the API key, the account or the API access settings change. Up to a thousand
+/// readers compare it after each change, so it is built without hashing.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Grounds {
     key: Option<Key>,
@@ -41,7 +41,7 @@ impl Service {
         }
     }
 
-    /// Whether the rights of the caller have not run out.
+    /// Whether the caller's permissions have not expired.
     pub fn is_in_time(&self, caller: &Caller) -> bool {
         let now = Timestamp::now();
         let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);

@@ -1,12 +1,12 @@
-//! The feed: what has changed, from a position on.
+//! The change feed: reads the changes after a given position.
 //!
 //! ```text
-//! log ─▶ state: which items an entry has touched ─▶ ledger on disk ─▶ Reader, as old as its position
-//!                                                      └─▶ Feed::recent ─▶ Readers at the newest end
+//! log ─▶ state: which items an entry has touched ─▶ table on disk ─▶ Reader at an older position
+//!                                                      └─▶ Feed::recent ─▶ Readers at the head
 //! ```
 //!
-//! A reader costs a place in the ledger and no queue. All nodes have the same ledger, so it can go on
-//! at any of them.
+//! A reader costs only a cursor into the table, not a queue. All nodes have the same table, so a
+//! reader can resume on any of them.
 
 mod expiry;
 mod grounds;
@@ -33,16 +33,16 @@ use recent::Recent;
 
 pub use grounds::Grounds;
 
-/// How many readers can have an open stream at this node.
+/// The maximum number of open streams on this node.
 const STREAMS_MAX: usize = 1000;
 /// How many entries are read at a time.
 const STEP: usize = 128;
 
-/// What the readers at this node share.
+/// The state shared by the feed readers on this node.
 pub struct Feed {
     recent: Recent,
     streams: Arc<Semaphore>,
-    /// Whether the node stops, so that readers go elsewhere.
+    /// Whether the node is stopping, so that readers reconnect elsewhere.
     stopping: watch::Sender<bool>,
 }
 
@@ -57,7 +57,7 @@ impl Default for Feed {
 }
 
 impl Feed {
-    /// A place for one more stream, as long as the result lives. `None` if there are too many.
+    /// A permit for one more stream, held until it is dropped. `None` at the limit.
     pub fn stream(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.streams).try_acquire_owned().ok()
     }
@@ -79,15 +79,15 @@ impl Feed {
     }
 }
 
-/// The changes after a position are not kept, or it belongs to a former life of the cluster.
+/// The changes after a position have expired, or the position is from an earlier epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lost {
-    /// The oldest position from which one can still go on.
+    /// The oldest position from which a reader can still resume.
     pub oldest: Position,
     pub now: Position,
 }
 
-/// Why a reader cannot begin.
+/// Why the feed cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum FollowError {
     #[error("these changes are no longer kept")]
@@ -96,22 +96,22 @@ pub enum FollowError {
     Service(#[from] ServiceError),
 }
 
-/// The next entry for a reader.
+/// A reader's cursor into the feed table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Place {
-    /// Its number in the ledger.
+    /// The key of the next entry.
     number: u64,
-    /// How many of its touches the reader has.
+    /// How many of that entry's touches the reader has consumed.
     skip: usize,
 }
 
-/// An entry of the feed, without what the reader has already.
+/// A feed entry, and how many of its touches the reader has already consumed.
 pub struct News {
     pub entry: Arc<Entry>,
     pub skip: usize,
 }
 
-/// Somebody who reads the feed.
+/// A reader of the change feed.
 pub struct Reader {
     service: Arc<Service>,
     place: Place,
@@ -128,12 +128,12 @@ impl Service {
         }
     }
 
-    /// Begins to read the changes after a position; without one, those from now on.
+    /// Starts reading the changes after a position, or from now on if there is none.
     ///
     /// # Errors
-    /// See [`FollowError`]. [`ServiceError::NotNow`] while the cluster writes a format without a feed.
+    /// See [`FollowError`]. [`ServiceError::NotNow`] while the cluster's store format has no feed.
     pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
-        // So this node is as new as any position that another one has named.
+        // A linearizable read brings this node up to any position that another node has issued.
         let state = self.read().await?;
         if state.nodes.format() < FORMAT {
             let why = "There is no feed until all nodes run the new release";
@@ -157,7 +157,7 @@ impl Service {
         })
     }
 
-    /// How old the oldest change is that is kept. It reads the disk.
+    /// The age of the oldest retained change. Reads from disk.
     pub fn kept_changes(&self, state: &State) -> Option<Duration> {
         let oldest = state.changes.keys().start;
         let stored = self.parts.ledgers.get(Space::Changes, oldest).ok()??;
@@ -174,12 +174,12 @@ impl Service {
 }
 
 impl Reader {
-    /// The reader has everything up to here.
+    /// The position up to which the reader has consumed the feed.
     pub fn position(&self) -> Position {
         self.position
     }
 
-    /// The next entries, if there are any now.
+    /// The next entries, without waiting for new ones.
     ///
     /// # Errors
     /// They have expired, or the disk failed.
@@ -210,7 +210,7 @@ impl Reader {
         Ok(news.collect())
     }
 
-    /// Notes that the reader has so many touches of the entry that is next.
+    /// Advances the reader past the first `touches` touches of its next entry.
     pub fn took(&mut self, entry: &Entry, touches: usize) {
         let given = entry
             .before
@@ -239,7 +239,7 @@ impl Reader {
     }
 }
 
-/// Some entries of the ledger, with their numbers.
+/// Entries of the feed table, with their keys.
 type Entries = Vec<(u64, Arc<Entry>)>;
 
 async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceError> {
@@ -257,14 +257,14 @@ async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceErr
     read.map_err(ServiceError::internal)
 }
 
-/// Where the changes after a position begin. `None` if some of them have expired.
+/// The cursor of the first change after a position. `None` if some of those changes have expired.
 fn place_after(
     ledger: &dyn LedgerReader,
     changes: &Changes,
     after: &Position,
 ) -> std::io::Result<Option<Place>> {
     let (expired, newest) = (changes.expired(), changes.newest());
-    // An entry of the log may have expired in part.
+    // The changes of a log entry may have expired only in part.
     if after.index < expired.index || (after.index == expired.index && after.event.is_some()) {
         return Ok(None);
     }
@@ -278,7 +278,7 @@ fn place_after(
         let middle = numbers.start + (numbers.end - numbers.start) / 2;
         let stored = ledger.get(Space::Changes, middle)?;
         let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
-        // What was before a backup was restored is not there.
+        // Entries from before a restore are missing.
         let entry = entry.map_err(std::io::Error::other)?;
         match entry.and_then(|entry| unread(&entry, after)) {
             Some(read) => (numbers.end, skip) = (middle, read),
@@ -290,7 +290,7 @@ fn place_after(
     Ok(Some(Place { number, skip }))
 }
 
-/// How many touches of an entry are not after the position. `None` if all of them are before it.
+/// How many touches of an entry are at or before the position. `None` if all of them are.
 fn unread(entry: &Entry, after: &Position) -> Option<usize> {
     let read = match (entry.index.cmp(&after.index), after.event) {
         (std::cmp::Ordering::Greater, _) => 0,

@@ -1,6 +1,7 @@
-//! The newest entries of the feed, in memory: a thousand readers wait for the same ones.
+//! An in-memory cache of the newest feed entries, which up to a thousand readers wait for.
 //!
-//! One of the readers looks at the log for all. So nothing is done while there are none.
+//! One of the readers watches the log on behalf of all, so there is no work while there are no
+//! readers.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -11,15 +12,15 @@ use super::{Entries, STEP, read};
 use crate::actions::Service;
 use crate::state::changes::Entry;
 
-/// How many entries are kept.
+/// The maximum number of cached entries.
 const KEPT: usize = 256;
 
 pub struct Recent {
-    /// With their numbers, without gaps.
+    /// The cached entries with their numbers, without gaps.
     entries: RwLock<VecDeque<(u64, Arc<Entry>)>>,
     /// The number of the newest entry that a reader has seen in the state.
     newest: watch::Sender<u64>,
-    /// Held by the reader who looks at the log.
+    /// Held by the reader that watches the log.
     turn: Mutex<()>,
 }
 
@@ -34,7 +35,7 @@ impl Default for Recent {
 }
 
 impl Recent {
-    /// The entries from this number on, if it is among those that are kept.
+    /// The entries from this number on, if it is cached.
     pub fn from(&self, number: u64) -> Option<Entries> {
         let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
         let (first, _) = entries.front()?;
@@ -58,7 +59,7 @@ impl Recent {
         }
     }
 
-    /// Waits for the log, and tells the others what comes.
+    /// Watches the log until the entry exists, and notifies the other readers of new entries.
     async fn look(&self, service: &Service, number: u64) {
         loop {
             let state = service.local();
@@ -74,7 +75,8 @@ impl Recent {
         }
     }
 
-    /// Reads what is new. If that fails, the readers do it themselves, and learn why.
+    /// Loads new entries into the cache. If that fails, the readers read them from disk and get the
+    /// error themselves.
     async fn keep(&self, service: &Service, last: u64) {
         let next = {
             let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,4 @@
-//! The feed names every roster that shared groups change.
+//! Tests that the feed reports every roster that a shared group changes.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;

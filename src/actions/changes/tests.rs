@@ -1,4 +1,4 @@
-//! Positions find their places in the feed.
+//! Tests that positions resolve to the right cursors in the feed.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ use crate::base::jid::Domain;
 use crate::state::changes::{Command, Deed, Kind, Mark, Origin, Touch, Touched};
 use crate::state::{Collection, Context, Effect, Facts};
 
-/// A ledger in memory.
+/// An in-memory feed table.
 pub struct Book(BTreeMap<u64, Bytes>);
 
 impl LedgerReader for Book {
@@ -47,7 +47,7 @@ fn cx(index: u64) -> Context {
     }
 }
 
-/// So many entries, of which each touches three items. Their log indexes are 10, 20 and so on.
+/// A feed of this many entries, each touching three items. Their log indexes are 10, 20 and so on.
 pub fn written(entries: u64) -> (Book, Changes) {
     let (mut book, mut changes) = (BTreeMap::new(), Changes::default());
     for number in 1..=entries {

@@ -53,7 +53,7 @@ const ACTIVE_DIRECTORY_CODES: [(&str, Verdict, &str); 8] = [
 #[derive(Debug)]
 pub struct Denial {
     pub verdict: Verdict,
-    /// For operators.
+    /// The explanation shown to operators.
     pub reason: String,
 }
 

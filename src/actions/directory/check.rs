@@ -1,4 +1,4 @@
-//! Tries the settings step by step, and says in plain words what is wrong and what to change.
+//! Tests the directory settings step by step, and explains what is wrong and how to fix it.
 
 use std::io::ErrorKind;
 
@@ -16,7 +16,8 @@ use crate::base::jid::Localpart;
 use crate::base::secrets::Secret;
 use crate::ldap::{Connection, LdapError, Security, Server};
 
-/// How many users and groups are named. All are read, because a server's size limit shows only at the end.
+/// How many users and groups are listed as examples. All are read, because a server's size limit
+/// shows only at the end.
 const NAMED_MAX: usize = 3;
 const VIA: &str = "directory check";
 
@@ -56,10 +57,10 @@ impl Check {
 }
 
 impl Service {
-    /// Tries everything that the directory is needed for; at last whether somebody can log in.
+    /// Tests everything that the directory is needed for, ending with an optional login.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn check_directory(
         &self,
         caller: &Caller,
@@ -103,7 +104,8 @@ impl Service {
         Ok(check)
     }
 
-    /// Every server has to work, for the others may be down. The answer is a connection to the first.
+    /// Tests every server, since any of them may be needed for failover. Returns a connection to
+    /// the first.
     async fn check_servers(&self, settings: &Settings, check: &mut Check) -> Option<Connection> {
         let trust = match self.trust() {
             Ok(trust) => trust,
@@ -136,7 +138,7 @@ impl Service {
                     .bind(dn, password.expose())
                     .await
                     .map(|()| dn.as_str()),
-                None => Ok("nobody in particular: ldap.adminDN is not set"),
+                None => Ok("an anonymous bind: ldap.adminDN is not set"),
             };
             match bound {
                 Ok(who) => {
@@ -144,7 +146,7 @@ impl Service {
                     first.get_or_insert(connection);
                 }
                 Err(why) => {
-                    let advice = "Set ldap.adminDN to the whole name of an entry that may read people and groups, and ldap.adminPassword to its password";
+                    let advice = "Set ldap.adminDN to the full DN of an entry that may read users and groups, and ldap.adminPassword to its password";
                     check.bad("reader", format!("{name}: {why}. {advice}"));
                 }
             }
@@ -176,7 +178,7 @@ impl Service {
             Ok(None) => {
                 let filter = settings.everybody();
                 let says = format!(
-                    "nobody has the user name {name}, or several have. It is looked for in {}, among those who fit {filter}",
+                    "no entry has the username {name}, or several have. It is looked up in {}, among the entries that match {filter}",
                     settings.username
                 );
                 return check.bad(STEP, says);
@@ -262,7 +264,7 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
     }
     if names.is_empty() {
         let says = format!(
-            "nobody fits {filter} below {}. Check ldap.baseDN, ldap.usernameField (Active Directory has sAMAccountName, others uid) and ldap.searchFilter, and whether ldap.adminDN may read people",
+            "no user matches {filter} below {}. Check ldap.baseDN, ldap.usernameField (Active Directory has sAMAccountName, others uid) and ldap.searchFilter, and whether ldap.adminDN may read people",
             settings.bases.join(" or ")
         );
         check.bad(STEP, says);
@@ -292,10 +294,10 @@ async fn check_people(settings: &Settings, connection: &mut Connection, check: &
             has_domains,
             "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
         ),
-        (!has_names, "; nobody has a full name: check ldap.nameField"),
+        (!has_names, "; no user has a full name: check ldap.nameField"),
         (
             !has_mail,
-            "; nobody has a mail address: check ldap.emailField",
+            "; no user has an email address: check ldap.emailField",
         ),
     ] {
         says.push_str(if is_odd { hint } else { "" });
@@ -309,7 +311,7 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
     let Some(groups) = &settings.groups else {
         check.good(
             STEP,
-            "none are taken from there, since ldap.groupNameField is empty".into(),
+            "groups are not synced, since ldap.groupNameField is empty".into(),
         );
         return true;
     };
@@ -344,15 +346,15 @@ async fn check_groups(settings: &Settings, connection: &mut Connection, check: &
     }
     let says = match (count, members) {
         (0, _) => format!(
-            "none fit {}. If there are some, check ldap.groupSearchFilter and ldap.groupMemberField",
+            "none match {}. If there are some, check ldap.groupSearchFilter and ldap.groupMemberField",
             groups.filter
         ),
         (_, 0) => format!(
-            "{count} found, such as {}, but nobody is in them: check ldap.groupMemberField (member, uniqueMember or memberUid)",
+            "{count} found, such as {}, but they have no members: check ldap.groupMemberField (member, uniqueMember or memberUid)",
             names.join(", ")
         ),
         _ if has_entries == groups.has_names => format!(
-            "{count} found, such as {}, but nobody is found in them: set ldap.posixMode to {}",
+            "{count} found, such as {}, but their members cannot be resolved: set ldap.posixMode to {}",
             names.join(", "),
             !has_entries
         ),
@@ -367,19 +369,19 @@ fn advice(why: &LdapError, server: &Server) -> String {
     const OTHER_KIND: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
     match why {
         LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => OTHER_KIND.into(),
-        LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and whether a firewall is between: TLS has mostly port 636, StartTLS port 389".into(),
+        LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
         LdapError::Certificate(why) if why.contains("another name") => {
             format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
         }
         LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
-        LdapError::Certificate(_) => "The directory server needs a new one".into(),
+        LdapError::Certificate(_) => "The directory server needs a new certificate".into(),
         LdapError::Tls(_) | LdapError::Malformed => OTHER_KIND.into(),
         LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
         LdapError::TooLarge | LdapError::Filter(_) => String::new(),
     }
 }
 
-/// What to change if people or groups cannot be looked for.
+/// What to change if a search for users or groups fails.
 fn search_advice(why: &LdapError) -> &'static str {
     let LdapError::Refused(outcome) = why else {
         return "The connection broke; try again, or set ldap.readTimeout higher";
@@ -387,13 +389,13 @@ fn search_advice(why: &LdapError) -> &'static str {
     match outcome.code {
         32 => "There is no such entry: check ldap.baseDN and ldap.alternateBaseDN",
         34 => {
-            "Names of entries look like ou=People,dc=example,dc=org: check ldap.baseDN and ldap.alternateBaseDN"
+            "A DN looks like ou=People,dc=example,dc=org: check ldap.baseDN and ldap.alternateBaseDN"
         }
         4 | 11 => {
-            "The server gives no more at once: allow pages (RFC 2696) to ldap.adminDN, or raise its limits there"
+            "The server's size limit was reached: allow paged results (RFC 2696) for ldap.adminDN, or raise its limits there"
         }
         1 | 8 | 50 => {
-            "Whoever asks may not read this: set ldap.adminDN and ldap.adminPassword, or give that entry the right to read"
+            "The bind account may not read this: set ldap.adminDN and ldap.adminPassword, or give that entry the right to read"
         }
         _ => "Check ldap.searchFilter and ldap.groupSearchFilter",
     }

@@ -1,15 +1,15 @@
-//! Compares distinguished names, which servers write in more than one way (RFC 4514).
+//! Normalizes and compares distinguished names (DNs), which servers can spell in several ways (RFC
+//! 4514).
 
 use sha2::{Digest, Sha256};
 
-/// Names of entries that mean the same have the same key.
+/// A hash of a normalized DN. Equivalent DNs have the same key.
 pub type Key = [u8; 16];
 
-/// The key of a name. Letter case, blanks beside separators, and how characters are escaped make no
-/// difference.
+/// The key of a DN. It ignores case, spaces around separators, and how characters are escaped.
 pub fn key(dn: &str) -> Key {
     let mut normal = Vec::with_capacity(dn.len());
-    // How long the text is without blanks at its end.
+    // The length of the output without trailing spaces.
     let mut end = 0;
     let mut rest = dn.chars();
     while let Some(c) = rest.next() {
@@ -29,7 +29,7 @@ pub fn key(dn: &str) -> Key {
                 }
                 end = normal.len();
             }
-            // The zero marks a separator, so that an escaped one is different.
+            // A zero byte marks a separator, to distinguish it from an escaped one.
             ',' | ';' | '=' | '+' => {
                 normal.truncate(end);
                 normal.extend([0, u8::try_from(c).unwrap_or(b',')]);
@@ -45,7 +45,7 @@ pub fn key(dn: &str) -> Key {
         }
     }
     normal.truncate(end);
-    // Codes of several bytes are one letter.
+    // Escaped bytes may form one multi-byte character, so decode before lowercasing.
     let normal = String::from_utf8_lossy(&normal).to_lowercase();
     let digest: [u8; 32] = Sha256::digest(normal).into();
     let mut key = Key::default();
@@ -59,7 +59,7 @@ fn push(bytes: &mut Vec<u8>, c: char) {
     }
 }
 
-/// A zero in a value is doubled, so that it cannot pass for the mark of a separator.
+/// Doubles a zero byte in a value, so that it cannot be mistaken for a separator mark.
 fn push_byte(bytes: &mut Vec<u8>, byte: u8) {
     bytes.push(byte);
     if byte == 0 {

@@ -14,7 +14,7 @@ use crate::state::Command;
 use crate::state::groups::{Command as Group, GroupRename, Groups};
 use crate::state::users::EntryId;
 
-/// The longest name of a group, in bytes.
+/// The maximum length of a group name, in bytes.
 const NAME_MAX: usize = 255;
 
 fn is_valid(name: &str) -> bool {
@@ -50,8 +50,8 @@ fn due_renames(groups: &Groups, found: &[Found]) -> Vec<GroupRename> {
     found.iter().filter_map(rename).collect()
 }
 
-/// Orders renames so that each new name is free when its turn comes. Groups that swap names go through
-/// a temporary one. Returns the steps, and the renames whose name stays taken.
+/// Orders renames so that each new name is free when it is needed. Groups that swap names go
+/// through a temporary one. Returns the steps, and the renames whose new name stays taken.
 fn schedule(
     renames: Vec<GroupRename>,
     mut taken: HashSet<Arc<str>>,
@@ -93,7 +93,7 @@ fn schedule(
     (steps, blocked)
 }
 
-/// The position of a rename that waits for itself by way of others.
+/// The index of a rename that is part of a dependency cycle.
 fn in_cycle(pending: &[GroupRename]) -> Option<usize> {
     let by_name: HashMap<&str, usize> = pending.iter().map(|one| &*one.from).zip(0..).collect();
     let blocker = |at: &usize| by_name.get(&*pending.get(*at)?.to).copied();
@@ -190,7 +190,7 @@ impl Run<'_> {
         }
     }
 
-    /// The name that an entry without a bound group asks for, or why it cannot have it.
+    /// The name that an entry without a bound group claims, or why it cannot have it.
     fn claimed_name(&self, one: &Found, assigned: &HashSet<Arc<str>>) -> Result<Arc<str>, String> {
         let (groups, dn) = (&self.state.groups, &one.dn);
         let former = one

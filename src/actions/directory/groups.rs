@@ -1,4 +1,4 @@
-//! Groups of the directory: who is in them, also by way of other groups.
+//! Syncs directory groups and their members, including nested groups.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -18,12 +18,13 @@ use crate::state::Command;
 use crate::state::groups::{self, Command as Group, Renewed};
 use crate::state::users::EntryId;
 
-/// How many people who come or go are in one command.
+/// The maximum number of added members in one command, and likewise of removed ones.
 const MOVED_MAX: usize = 5_000;
-/// How many people may leave groups at once without a question, if that is more than half of all.
+/// How many memberships a sync may always remove. Beyond that, removing more than half needs
+/// confirmation.
 const LEAVING_MAX: usize = 10;
 
-/// A group as the directory has it.
+/// A group entry found in the directory.
 #[derive(Debug)]
 pub struct Found {
     pub dn: String,
@@ -48,7 +49,7 @@ impl Found {
 
 #[derive(Debug)]
 enum Member {
-    /// The key of the name of an entry.
+    /// The key of the member's DN.
     Entry(dn::Key),
     User(Localpart),
 }
@@ -63,8 +64,8 @@ impl Member {
     }
 }
 
-/// Active Directory gives large groups in pieces: `member;range=0-1499`. The values of one, and where
-/// the next begins, if there is one.
+/// Active Directory returns the members of large groups in ranges: `member;range=0-1499`. Returns
+/// the values of one range, and the start of the next one, if any.
 fn piece<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<usize>) {
     let begins = format!("{};range=", member.to_ascii_lowercase());
     let mut attributes = entry.attributes.iter();
@@ -156,7 +157,7 @@ impl Run<'_> {
         Ok(found)
     }
 
-    /// What is new of the groups.
+    /// The changes that bring the stored groups in line with the directory.
     fn changes(&self, found: &[Found]) -> Vec<Renewed> {
         let places: HashMap<dn::Key, usize> = (0..)
             .zip(found)
@@ -189,7 +190,8 @@ impl Run<'_> {
         changes
     }
 
-    /// Everybody in a group who was found. Groups can contain each other.
+    /// The synced users in a group, including those of nested groups if these are flattened.
+    /// Nesting may be cyclic.
     fn people_of(
         &self,
         at: usize,
@@ -219,7 +221,7 @@ impl Run<'_> {
         people
     }
 
-    /// How many people are in groups of the directory, and how many would leave one.
+    /// The number of memberships in directory groups, and how many of them would be removed.
     fn leaving(&self, changes: &[Renewed]) -> (usize, usize) {
         let groups = self.state.groups.iter();
         let own = groups.filter(|(_, group)| group.entry.is_some());
@@ -227,7 +229,7 @@ impl Run<'_> {
         (known, changes.iter().map(|change| change.left.len()).sum())
     }
 
-    /// Large changes go in several commands.
+    /// Applies the change of one group, split into several commands if it is large.
     async fn renew(&mut self, change: Renewed) -> Result<(), ServiceError> {
         let (joined, left) = (
             change.joined.chunks(MOVED_MAX),
@@ -261,7 +263,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Empties groups that the directory lacks, and deletes those that it has lacked for long.
+    /// Empties groups that are missing from the directory, and deletes those that have been missing
+    /// for too long.
     async fn miss(&mut self, found: &HashSet<Arc<str>>) -> Result<(), ServiceError> {
         let before = self.removal(&self.state);
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());

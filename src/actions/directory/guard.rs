@@ -1,24 +1,25 @@
-//! Keeps people when the directory seems to have lost many at once. Mostly something broke: a filter,
-//! the rights of the reader, half a replica.
+//! Guards against mass removal when many users seem to vanish from the directory at once. The cause
+//! is usually a fault: a wrong filter, missing permissions of the bind account, or an incomplete
+//! replica.
 
 use super::Summary;
 
-/// So many may always leave or be renamed at once.
+/// This many removals or renames are allowed regardless of the percentage.
 const ALWAYS: usize = 3;
 
-/// Whether it is odd that of `known` people `missing` are not found any more.
+/// Whether it is suspicious that `missing` of `known` entries are no longer found.
 pub fn is_odd(known: usize, missing: usize, percent: usize) -> bool {
     let is_everybody = known > 0 && missing == known;
     is_everybody || missing > ALWAYS.max(known.saturating_mul(percent) / 100)
 }
 
-/// Whether it is odd that `renamed` of `known` users or groups have a new name.
+/// Whether it is suspicious that `renamed` of `known` users or groups have a new name.
 pub fn is_mass_rename(known: usize, renamed: usize, percent: usize) -> bool {
     renamed > ALWAYS && is_odd(known, renamed, percent)
 }
 
 impl Summary {
-    /// Notes that nobody is locked or taken out of a group until an operator says so.
+    /// Records that lockouts or membership removals are held until an operator confirms them.
     pub(super) fn hold(&mut self, known: usize, missing: usize, what: &str) {
         self.held.push(format!(
             "the directory lacks {missing} of {known} {what}: they stay as they are until it has them again, or until you confirm it with hearth directory renew --confirm"

@@ -22,7 +22,7 @@ pub fn id_of(settings: &Settings, entry: &ldap::Entry) -> Option<EntryId> {
     hash.first_chunk().copied()
 }
 
-/// Finds the account of an entry.
+/// An index from directory entries to their accounts.
 #[derive(Debug, Default)]
 pub struct Bindings {
     by_id: HashMap<EntryId, Localpart>,

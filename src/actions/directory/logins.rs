@@ -1,5 +1,5 @@
-//! Whether a password is right is known to the directory alone. While it is down, the keys of the last
-//! good password count for a while.
+//! Verifies the passwords of directory users with an LDAP bind. During a directory outage, the
+//! cached credentials of the last accepted password stay valid for a limited time.
 
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -20,15 +20,15 @@ use crate::state::users::{Command as User, Entry, Verified};
 use crate::state::{Command, State};
 use crate::telemetry::metrics::Bound;
 
-/// The longest time for one answer of all servers together.
+/// The total timeout for a login across all servers.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long a directory that did not answer is left alone.
+/// How long an unresponsive directory is not contacted.
 const REST: Duration = Duration::from_secs(5);
 const HOUR: Duration = Duration::from_secs(3600);
-/// How much longer a login may take because its keys are kept.
+/// The maximum delay that caching the credentials may add to a login.
 const KEEPING_TIME: Duration = Duration::from_secs(2);
 
-/// What a server answered to a login.
+/// The result of a login attempt on one server.
 enum Attempt {
     NoEntry,
     Denied(Verdict),
@@ -38,11 +38,12 @@ enum Attempt {
 }
 
 impl Service {
-    /// Whether this is the password of somebody from the directory. `None` if it knows nobody of this
-    /// name, or the account is a local one.
+    /// Verifies the password of a directory user. `None` if the directory has no such user, or the
+    /// account is local.
     ///
     /// # Errors
-    /// The directory is down, and the account has no keys that count meanwhile. Or too many wait.
+    /// The directory is down and the account has no valid cached credentials, or too many logins
+    /// are queued.
     pub(in crate::actions) async fn is_password_there(
         &self,
         state: &State,
@@ -58,7 +59,7 @@ impl Service {
         if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
             return Ok(None);
         }
-        // Servers take a name without a password for nobody in particular, and say yes.
+        // Servers treat a bind without a password as anonymous, and accept it.
         if password.is_empty() {
             return Ok(Some(Verdict::Rejected));
         }
@@ -74,7 +75,7 @@ impl Service {
                 Ok(verdict)
             }
             (Err(trouble), Some(entry)) => {
-                tracing::warn!(%trouble, "a login goes by the last password that was right");
+                tracing::warn!(%trouble, "the directory is unavailable; using cached credentials for a login");
                 let is_right = self.is_last_password(state, &name, entry, password).await?;
                 is_right
                     .map(|is_right| Some(is_right.into()))
@@ -84,7 +85,8 @@ impl Service {
         }
     }
 
-    /// Waits for a place, and asks. The outer error is about this node.
+    /// Waits for a permit and queries the directory. The outer error concerns this node, the inner
+    /// one the directory.
     async fn ask_there(
         &self,
         state: &State,
@@ -100,7 +102,7 @@ impl Service {
         let place = self.directory.places.acquire().await;
         let _place = place.map_err(ServiceError::internal)?;
         if self.directory.rests() {
-            let why = "the directory has not answered a moment ago";
+            let why = "the directory was unreachable a moment ago";
             return Ok(Err(Trouble::Setting(why.into())));
         }
         let settings = match Settings::read(state) {
@@ -133,7 +135,7 @@ impl Service {
         Ok(Ok(verdict))
     }
 
-    /// Repeats the login on the next server until one gives an answer.
+    /// Tries the login on one server after another until one responds.
     async fn try_servers(
         &self,
         settings: &Settings,
@@ -142,7 +144,7 @@ impl Service {
         password: &Secret,
     ) -> Result<Attempt, Trouble> {
         let servers = self.directory.failover_order(settings);
-        // A silent server must leave time for the others.
+        // An unresponsive server must leave time for the others.
         let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
         let mut outcome = Err(no_servers());
         for server in servers {
@@ -261,8 +263,8 @@ impl Service {
         Ok(())
     }
 
-    /// Whether this is the password that was right there the last time. `None` if that was too long
-    /// ago.
+    /// Verifies a password against the cached credentials. `None` if there are none or they have
+    /// expired.
     async fn is_last_password(
         &self,
         state: &State,
@@ -284,11 +286,12 @@ impl Service {
         Ok(Some(is_right))
     }
 
-    /// Keeps the keys of a password that was right. If that takes long, the login goes on without.
+    /// Caches the credentials of an accepted password. If that times out, the login proceeds
+    /// without it.
     async fn keep_keys(&self, name: &Localpart, password: &Secret) {
         let kept = timeout(KEEPING_TIME, self.keep_keys_patiently(name, password)).await;
         if !matches!(kept, Ok(Ok(()))) {
-            tracing::debug!("the keys of a password were not kept");
+            tracing::debug!("cannot cache the credentials of a directory user");
         }
     }
 
@@ -323,8 +326,9 @@ impl Service {
                     .await?,
             ),
         };
-        // Where the directory dates password changes, a new date revokes. Active Directory accepts
-        // the old password for a while, which would look like another change here.
+        // If the directory records the time of password changes, a new time triggers revocation.
+        // Active Directory accepts the old password for a while, which would look like another
+        // change here.
         let is_changed = !is_known && entry.verified.is_some() && entry.password.is_empty();
         let verified = Verified {
             outdated: (is_changed && state.nodes.format() >= 3).then(|| user.verifier.clone()),
@@ -345,7 +349,7 @@ fn has_newer_password(stored: &Entry, found: &Entry) -> bool {
     !stored.has_same_password(found) && !is_earlier
 }
 
-/// For how long a password counts after it was right, while the directory is down.
+/// For how many hours after a successful login the cached credentials are valid during an outage.
 fn offline_hours(state: &State) -> u32 {
     LDAP_OFFLINE_HOURS.get(state)
 }
@@ -367,7 +371,7 @@ pub(super) async fn find(
                 continue;
             };
             if found.replace(read).is_some() {
-                return Ok(None); // nobody knows which one is meant
+                return Ok(None); // the username is ambiguous
             }
         }
         if found.is_some() {

@@ -1,13 +1,12 @@
-//! People and groups of the company's directory (LDAP, Active Directory).
+//! Users and groups from an LDAP directory, including Active Directory.
 //!
 //! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
-//! - [`person`], [`template`] and [`groups`] say what entries mean here.
-//! - [`identity`] and [`group_identity`] tie accounts and groups to entries, across renames and reused
-//!   names.
-//! - [`renewal`] compares the directory with the state every few minutes, at the leader.
-//! - [`logins`] asks the directory whether a password is right, at the node where the client is.
+//! - [`person`], [`template`] and [`groups`] map entries to accounts and groups.
+//! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
+//! - [`renewal`] syncs the state with the directory every few minutes, on the leader.
+//! - [`logins`] verifies passwords against the directory, on the client's node.
 //! - [`warnings`] collects what works but is probably not intended.
-//! - [`check`] tries all of it step by step, for operators.
+//! - [`check`] tests the whole setup step by step, for operators.
 
 mod bind;
 mod check;
@@ -40,24 +39,24 @@ pub use renewal::Summary;
 use settings::Settings;
 pub use sync_worker::start_sync;
 
-/// How many passwords are checked there at once.
+/// The maximum number of concurrent password checks against the directory.
 const AT_ONCE: usize = 64;
-/// How many more may wait for that.
+/// How many more checks may be queued.
 const WAITING_MAX: usize = 2000;
-/// How long the certificates to trust are kept in memory.
+/// How long the trusted CA certificates are cached.
 const TRUST_TIME: Duration = Duration::from_secs(60);
 
-/// What this node remembers of the directory.
+/// This node's runtime state for the directory.
 #[derive(Debug)]
 pub struct Directory {
     places: Semaphore,
     queue: Semaphore,
-    /// Until when nobody asks a directory that did not answer.
+    /// Until when an unresponsive directory is not contacted.
     rests: Mutex<Option<Instant>>,
     /// The server that answered last. It is tried first.
     preferred: Mutex<Option<String>>,
     trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
-    /// What came of the last renewal here. Only one is under way.
+    /// The result of this node's last sync. The lock allows one sync at a time.
     renewal: tokio::sync::Mutex<Summary>,
 }
 
@@ -75,7 +74,7 @@ impl Default for Directory {
 }
 
 impl Directory {
-    /// Leaves the directory alone until this time.
+    /// Sets or clears the time until which the directory is not contacted.
     fn rest(&self, until: Option<Instant>) {
         *self.rests.lock().unwrap_or_else(PoisonError::into_inner) = until;
     }
@@ -106,13 +105,13 @@ impl Directory {
     }
 }
 
-/// Why the directory cannot be asked.
+/// Why the directory cannot be queried.
 #[derive(Debug, thiserror::Error)]
 pub enum Trouble {
-    /// A property is missing or wrong. The text names it.
+    /// A property is missing or invalid. The string names it.
     #[error("{0}")]
     Setting(String),
-    #[error("no certificates to trust: {0}")]
+    #[error("cannot load the trusted CA certificates: {0}")]
     Trust(io::Error),
     #[error("{server}: {why}")]
     Server { server: String, why: LdapError },
@@ -136,17 +135,17 @@ fn no_servers() -> Trouble {
 
 impl From<Trouble> for ServiceError {
     fn from(trouble: Trouble) -> Self {
-        Self::NotNow(format!("the directory cannot be asked: {trouble}"))
+        Self::NotNow(format!("cannot query the directory: {trouble}"))
     }
 }
 
-/// There is no directory.
+/// The error for a directory that is not configured.
 fn unset() -> Trouble {
-    let why = "no directory is set: ldap.host has to name its servers";
+    let why = "no directory is configured: set ldap.host to its servers";
     Trouble::Setting(why.into())
 }
 
-/// A server as people write it.
+/// A server as `host:port`.
 fn named(server: &Server) -> String {
     format!("{}:{}", server.host, server.port)
 }

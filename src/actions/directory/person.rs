@@ -1,4 +1,4 @@
-//! What the entry of a person means here.
+//! Maps an LDAP user entry to a Hearth account.
 
 use sha2::{Digest, Sha256};
 
@@ -11,12 +11,12 @@ use crate::base::jid::Localpart;
 use crate::ldap;
 use crate::state::users::{Entry, Person};
 
-/// What Active Directory and others say about accounts.
+/// Account status attributes of Active Directory and other LDAP servers.
 const CONTROL: &str = "userAccountControl";
 const EXPIRES: &str = "accountExpires";
 const LOCKED: &str = "pwdAccountLockedTime";
 const LOCK: &str = "nsAccountLock";
-/// When the password was changed.
+/// Attributes that hold the time of the last password change.
 const CHANGED: [&str; 2] = ["pwdLastSet", "pwdChangedTime"];
 const PASSWORD: &str = "userPassword";
 /// Prefixes of salted hash schemes. A fingerprint of any other value would help to guess the password.
@@ -26,17 +26,17 @@ pub const SID: &str = "objectSid";
 /// The RID of the user's primary group, which does not list the user in `member`.
 const PRIMARY_GROUP: &str = "primaryGroupID";
 
-/// The bit of [`CONTROL`] that an administrator sets.
+/// The bit of [`CONTROL`] that marks an account as disabled.
 const DISABLED: u32 = 2;
-/// The bits of workstations and domain controllers.
+/// The bits of [`CONTROL`] that mark workstations and domain controllers.
 const COMPUTER: u32 = 0x1000 | 0x2000;
-/// An administrator has locked the account. Other times tell that somebody has tried out passwords,
-/// which must not end the sessions of its owner.
+/// The value of [`LOCKED`] for a lock set by an administrator. Any other time is a lockout after
+/// failed logins, which must not close the account owner's sessions.
 const FOR_EVER: &str = "000001010000Z";
-/// 1970 in the time of Windows, in milliseconds since 1601.
+/// The Unix epoch in Windows time, in milliseconds since 1601.
 const EPOCH: i64 = 11_644_473_600_000;
 
-/// Somebody who was found, and the vCard that he has.
+/// A user read from the directory, with their vCard.
 #[derive(Debug)]
 pub struct Found {
     pub person: Person,
@@ -50,7 +50,7 @@ pub struct Found {
     pub is_computer: bool,
 }
 
-/// What has to be asked for. Some attributes come only to those who name them.
+/// The attributes to request. Operational attributes are returned only if requested by name.
 pub fn attributes(settings: &Settings) -> Vec<String> {
     let fields = [&settings.username, &settings.email].map(Clone::clone);
     let mut names: Vec<String> = fields.into();
@@ -64,13 +64,15 @@ pub fn attributes(settings: &Settings) -> Vec<String> {
     names
 }
 
+/// Maps an entry to a user.
+///
 /// # Errors
-/// The entry can be no account. The text says why.
+/// The entry has no valid username. The message gives the reason.
 pub fn read(settings: &Settings, entry: &ldap::Entry, now: Timestamp) -> Result<Found, String> {
     let given = entry.text(&settings.username);
     let given = given.ok_or_else(|| format!("{} has no {}", entry.dn, settings.username))?;
     let username =
-        username(settings, given).ok_or_else(|| format!("{given} can be no user name"))?;
+        username(settings, given).ok_or_else(|| format!("{given} is not a valid username"))?;
     let short = |text: &str| -> Option<Box<str>> {
         let text: String = text.trim().chars().take(NAME_MAX).collect();
         (!text.is_empty()).then(|| text.into())
@@ -145,7 +147,7 @@ fn has_control_bit(entry: &ldap::Entry, mask: u32) -> bool {
 
 fn is_disabled(entry: &ldap::Entry, now: Timestamp) -> bool {
     let is_off = has_control_bit(entry, DISABLED);
-    // In steps of 100 ns. Zero and the largest number mean never.
+    // In units of 100 ns. Zero and `i64::MAX` mean that the account never expires.
     let expires = entry
         .text(EXPIRES)
         .and_then(|time| time.parse::<i64>().ok());
@@ -158,7 +160,7 @@ fn is_disabled(entry: &ldap::Entry, now: Timestamp) -> bool {
     is_off || is_over || is_locked || has_lock
 }
 
-/// Changes with everything that is taken over.
+/// A digest of the synced fields, used to detect changes.
 fn digest(person: &Person, vcard: Option<&str>) -> [u8; 16] {
     let Entry {
         dn,

@@ -1,4 +1,4 @@
-//! Renews the people and groups of the directory: reads all of it, and proposes what is new.
+//! LDAP sync: reads all users and groups from the directory and proposes the differences.
 //!
 //! Nothing is written if nothing has changed.
 
@@ -25,12 +25,12 @@ use crate::state::users::{Command as User, Entry, EntryRename, Person, Renewal};
 use crate::state::{Authority, Command, State, encoding};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// How many people, and about how many bytes of them, are in one command.
+/// The maximum number of users in one command, and their approximate maximum size in bytes.
 const TOGETHER: usize = 256;
 const TOGETHER_BYTES: usize = 256 << 10;
-/// How many entries that were left out are named.
+/// The maximum number of skipped entries whose reason is reported.
 const NAMED_MAX: usize = 100;
-/// How many accounts are deleted in one renewal.
+/// The maximum number of accounts deleted in one sync.
 const REMOVED_MAX: usize = 1000;
 
 /// The result of a directory synchronization.
@@ -75,16 +75,16 @@ impl Summary {
     }
 }
 
-/// A renewal that is under way.
+/// The state of a sync in progress.
 pub(super) struct Run<'r> {
     pub(super) service: &'r Service,
     pub(super) settings: &'r Settings,
     pub(super) caller: Caller,
     pub(super) state: Arc<State>,
     pub(super) summary: Summary,
-    /// Whether an operator knows that many leave.
+    /// Whether an operator has confirmed mass changes.
     pub(super) is_confirmed: bool,
-    /// Everybody who was found, by the names of their entries.
+    /// The usernames of all users found, by DN.
     pub(super) found: HashMap<dn::Key, Localpart>,
     pub(super) names: HashSet<Localpart>,
     /// The users of each primary group, by its SID.
@@ -100,10 +100,10 @@ pub(super) struct Run<'r> {
 }
 
 impl Service {
-    /// Takes over what is new in the directory. Without a caller it is the server who wants that.
+    /// Syncs users and groups from the directory. `caller` is `None` for a scheduled sync.
     ///
     /// # Errors
-    /// The directory cannot be asked, or the cluster cannot answer.
+    /// The directory or the cluster is unavailable.
     pub async fn renew_directory(
         &self,
         caller: Option<&Caller>,
@@ -160,7 +160,8 @@ impl Service {
             settings,
             caller: match caller {
                 None => Caller::new("directory", connection.peer, "LDAP"),
-                // He decides when, and the directory what.
+                // The caller only triggers the sync. The changes come from the directory, so they
+                // have full authority.
                 Some(caller) => Caller {
                     authority: Authority::Full,
                     key: None,
@@ -363,7 +364,7 @@ impl Run<'_> {
         let adopts = self.settings.adopts && !is_admin(&self.state, &self.service.jid(name));
         if is_local && !adopts {
             return Err(format!(
-                "{name} is the name of a local account, which stays as it is"
+                "{name} is the name of a local account, which is left unchanged"
             ));
         }
         let replaced = bindings.unbound_at(&new.dn);
@@ -384,7 +385,7 @@ impl Run<'_> {
             members.push(name.clone());
         }
         let is_known = |former: &Arc<Entry>| {
-            // Another picture is from a time without a directory.
+            // A different photo was set while no directory was configured.
             let shows_photo =
                 former.photo.is_none() || former.photo.as_ref() == self.state.vcards.photo(name);
             former.digest == new.digest
@@ -428,8 +429,8 @@ impl Run<'_> {
             .await
     }
 
-    /// Locks those whom the directory lacks, and deletes those whom it has lacked for long. Returns
-    /// `false` if that waits for confirmation.
+    /// Locks users who are missing from the directory, and deletes those missing for longer than
+    /// the retention period. Returns `false` if the change is held for confirmation.
     async fn leavers(&mut self) -> Result<bool, ServiceError> {
         let state = self.service.read_for(&self.caller).await?;
         let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
@@ -471,13 +472,13 @@ impl Run<'_> {
         Ok(true)
     }
 
-    /// Who left before this time is deleted, if that is wanted.
+    /// Users missing since before this time are deleted. `None` if deletion is disabled.
     pub(super) fn removal(&self, state: &State) -> Option<Timestamp> {
         let days = Some(LDAP_REMOVAL_DAYS.get(state)).filter(|days| *days > 0)?;
         Some(Timestamp::now().earlier(DAY * days))
     }
 
-    /// How many may leave at once without a question.
+    /// The percentage of users that may go missing in one sync without confirmation.
     pub(super) fn percent(&self) -> usize {
         LDAP_LEAVERS_PERCENT.get(&self.state).into()
     }

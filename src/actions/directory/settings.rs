@@ -1,4 +1,5 @@
-//! What the system properties `ldap.*` say. They have the names and the meaning of Openfire's.
+//! LDAP settings, read from the `ldap.*` system properties. Their names and meanings match
+//! Openfire's.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -15,11 +16,11 @@ use crate::base::secrets::Secret;
 use crate::ldap::{Search, Security, Server, escape, is_filter};
 use crate::state::State;
 
-/// What Openfire's administrators may set that means nothing here, and why.
+/// Openfire properties that Hearth ignores, each with the reason.
 const WITHOUT_MEANING: [(&str, &str); 16] = [
     (
         "ldap.authCache",
-        "ldap.offline.hours says how long a password counts while the directory is down",
+        "ldap.offline.hours sets how long a cached password is accepted while the directory is down",
     ),
     ("ldap.autoFollowAliasReferrals", "aliases are not followed"),
     (
@@ -27,56 +28,56 @@ const WITHOUT_MEANING: [(&str, &str); 16] = [
         "referrals are not followed; for several Active Directory domains, use a global catalog (port 3269)",
     ),
     ("ldap.clientSideSorting", "lists are always sorted"),
-    ("ldap.connectionPoolEnabled", "there is nothing to choose"),
+    ("ldap.connectionPoolEnabled", "this is not configurable"),
     (
         "ldap.debugEnabled",
-        "hearth directory check says what is wrong",
+        "use hearth directory check to diagnose problems",
     ),
     (
         "ldap.encloseDNs",
-        "names are always written as they have to be",
+        "names are always escaped as required",
     ),
     (
         "ldap.encloseGroupDN",
-        "names are always written as they have to be",
+        "names are always escaped as required",
     ),
     (
         "ldap.encloseUserDN",
-        "names are always written as they have to be",
+        "names are always escaped as required",
     ),
     (
         "ldap.encodeMultibyteCharacters",
-        "names are always written as they have to be",
+        "names are always escaped as required",
     ),
     (
         "ldap.findUsersFromGroupsEnabled",
-        "choose people by ldap.searchFilter, such as (memberOf=cn=chat,dc=example,dc=org)",
+        "select users with ldap.searchFilter, such as (memberOf=cn=chat,dc=example,dc=org)",
     ),
-    ("ldap.initialContextFactory", "it is about Java"),
+    ("ldap.initialContextFactory", "it is specific to Java"),
     (
         "ldap.ldapDebugEnabled",
-        "hearth directory check says what is wrong",
+        "use hearth directory check to diagnose problems",
     ),
     (
         "ldap.override.avatar",
-        "people choose their pictures themselves if ldap.vcard-mapping has no PHOTO",
+        "users can set their own avatars if ldap.vcard-mapping has no PHOTO",
     ),
     (
         "ldap.searchFields",
-        "people are found by user name, full name and mail",
+        "users are searched by username, full name and email",
     ),
-    ("ldap.userDNCache", "there is nothing to choose"),
+    ("ldap.userDNCache", "this is not configurable"),
 ];
 
-/// How many entries come at a time. Active Directory gives at most 1000.
+/// The default page size. Active Directory returns at most 1000 entries per page.
 const PAGE: u32 = 500;
 
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub servers: Vec<Server>,
-    /// Below these names are people and groups.
+    /// The base DNs under which users and groups are searched.
     pub bases: Vec<String>,
-    /// Who reads the directory. Without one that is nobody in particular.
+    /// The bind DN and password for searches. `None` means anonymous access.
     pub reader: Option<(String, Secret)>,
     /// As in [`Search::scope`].
     scope: u32,
@@ -87,26 +88,26 @@ pub struct Settings {
     pub id_attributes: Vec<String>,
     /// Whether the cluster's format can store ids and password fingerprints.
     pub has_format_3: bool,
-    /// What stands behind each user name there, and not here.
+    /// The suffix that usernames have in the directory but not in Hearth.
     pub suffix: String,
     pub name: Template,
     pub email: String,
     pub vcard: Option<Template>,
     pub groups: Option<Groups>,
-    /// Whether local accounts of the same names become those of the directory.
+    /// Whether the directory takes over local accounts with the same username.
     pub adopts: bool,
 }
 
-/// How groups look there.
+/// How groups are stored in the directory.
 #[derive(Clone, Debug)]
 pub struct Groups {
     pub filter: String,
     pub name: String,
     pub description: String,
     pub member: String,
-    /// Whether members are user names, and not the names of entries.
+    /// Whether members are listed by username (POSIX mode) instead of by DN.
     pub has_names: bool,
-    /// Whether the people of a group in a group are in both.
+    /// Whether members of a nested group also belong to the enclosing group.
     pub flattens: bool,
 }
 
@@ -120,7 +121,7 @@ fn wrong(text: impl Into<String>) -> Trouble {
 }
 
 impl Settings {
-    /// `None` if no directory is set.
+    /// Reads the settings. Returns `None` if no directory is configured.
     ///
     /// # Errors
     /// [`Trouble::Setting`]
@@ -129,12 +130,12 @@ impl Settings {
             return Ok(None);
         };
         if state.nodes.format() < 2 {
-            let why = "some nodes run a release that knows no directory; hearth cluster status names them";
+            let why = "some nodes run a release without LDAP support; hearth cluster status lists them";
             return Err(wrong(why));
         }
         let username = field(state, &properties::LDAP_USERNAME);
         let base = properties::LDAP_BASE_DN.get(state).ok_or_else(|| {
-            wrong("ldap.baseDN is missing: set it to the name below which people are, such as ou=People,dc=example,dc=org")
+            wrong("ldap.baseDN is missing: set it to the DN that contains the users, such as ou=People,dc=example,dc=org")
         })?;
         let alternate = properties::LDAP_ALTERNATE_BASE_DN.get(state);
         let password = Secret::new(
@@ -197,12 +198,12 @@ impl Settings {
         }
     }
 
-    /// Finds all people below a name.
+    /// A search for users under a base DN.
     pub fn search_people<'s>(&'s self, base: &'s str, filter: &'s str) -> Search<'s> {
         self.search(base, filter, super::person::attributes(self))
     }
 
-    /// Finds all groups below a name.
+    /// A search for all groups under a base DN.
     pub fn search_groups<'s>(&self, base: &'s str, groups: &'s Groups) -> Search<'s> {
         let attributes = [&groups.name, &groups.description, &groups.member];
         let attributes = attributes.into_iter().chain(&self.id_attributes).cloned();
@@ -210,20 +211,20 @@ impl Settings {
         self.search(base, &groups.filter, attributes.collect())
     }
 
-    /// The filter that fits everybody.
+    /// The filter that matches all users.
     pub fn everybody(&self) -> String {
         self.people.replace("{0}", "*")
     }
 
-    /// The filter that fits the user of this name.
+    /// The filter that matches one username.
     pub fn one(&self, username: &Localpart) -> String {
         let there = unescape_node(username) + &self.suffix;
         self.people.replace("{0}", &escape(&there))
     }
 }
 
-/// The filter that Openfire makes: `{0}` stands for the name that is looked for. Many copy their own
-/// from its configuration file, which is XML.
+/// Builds the search filter as Openfire does: `{0}` is the placeholder for the name. The configured
+/// filter may have been copied from Openfire's XML configuration file.
 fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<String, Trouble> {
     let (key, own) = (property.key, property.get(state).map(filter_text));
     let filter = match &own {
@@ -233,27 +234,28 @@ fn filter(state: &State, property: &Property<Text>, field: &str) -> Result<Strin
     match is_filter(&filter.replace("{0}", "x")) {
         true => Ok(filter),
         false => Err(wrong(format!(
-            "{key} is no filter: {}; an example is (objectClass=person)",
+            "{key} is not a valid filter: {}; an example is (objectClass=person)",
             own.as_ref().unwrap_or(&filter)
         ))),
     }
 }
 
 fn groups(state: &State) -> Result<Option<Groups>, Trouble> {
-    // An empty name says that groups are not taken from there.
+    // An empty name field disables group sync.
     let Some(name) = properties::LDAP_GROUP_NAME.get(state) else {
         return Ok(None);
     };
     let name = name.trim().to_owned();
     let member = field(state, &properties::LDAP_GROUP_MEMBER);
-    // Everything has a name. Without a filter only members tell a group.
+    // Any entry may have the name attribute, so without a filter a group is recognized by having
+    // members.
     let filter = match properties::LDAP_GROUP_FILTER.get(state) {
         Some(_) => filter(state, &properties::LDAP_GROUP_FILTER, &name)?.replace("{0}", "*"),
         None => format!("(&({name}=*)({member}=*))"),
     };
     if !is_filter(&filter) {
         return Err(wrong(format!(
-            "ldap.groupMemberField is no name of an attribute: {member}"
+            "ldap.groupMemberField is not a valid attribute name: {member}"
         )));
     }
     Ok(Some(Groups {
@@ -284,7 +286,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
         None => usual,
         Some(port) => port
             .parse()
-            .map_err(|_| wrong(format!("ldap.port is no port: {port}")))?,
+            .map_err(|_| wrong(format!("ldap.port is not a valid port: {port}")))?,
     };
     let timeout = |property: &Property<Integer<i64>>| {
         let millis = Some(property.get(state)).filter(|millis| *millis > 0);
@@ -297,7 +299,7 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
         let (host, port) = address(host, port);
         if security == Security::Plain && !is_here(&host) {
             return Err(wrong(format!(
-                "passwords would go to {host} without protection: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636"
+                "passwords would be sent to {host} unencrypted: set ldap.startTlsEnabled to true, or ldap.sslEnabled for a server with TLS on a port of its own, mostly 636"
             )));
         }
         Ok(Server {
@@ -311,8 +313,8 @@ fn servers(state: &State, hosts: &str) -> Result<Vec<Server>, Trouble> {
     hosts.filter(|host| !host.is_empty()).map(server).collect()
 }
 
-/// A host may have a port of its own: `ldap1.example.org:10636`, `[2001:db8::1]:636`. Others write an
-/// address, but what it says of TLS is in properties.
+/// Splits a host from its optional port: `ldap1.example.org:10636`, `[2001:db8::1]:636`. An LDAP
+/// URL is accepted too, but its scheme is ignored: TLS is configured by properties.
 fn address(host: &str, port: u16) -> (String, u16) {
     let schemes = ["ldap://", "ldaps://"].iter();
     let mut bare = schemes.filter_map(|scheme| host.strip_prefix(scheme));
@@ -326,7 +328,7 @@ fn address(host: &str, port: u16) -> (String, u16) {
     (name.to_owned(), own.unwrap_or(port))
 }
 
-/// Whether a server is on this machine.
+/// Whether the host is `localhost` or a loopback address.
 fn is_here(host: &str) -> bool {
     let address: Option<IpAddr> = host.parse().ok();
     address.map_or(host.eq_ignore_ascii_case("localhost"), |address| {
@@ -334,7 +336,7 @@ fn is_here(host: &str) -> bool {
     })
 }
 
-/// What is wrong with the properties that are set and mean nothing here.
+/// Warnings about `ldap.*` properties that are set but ignored.
 pub fn without_meaning(state: &State) -> impl Iterator<Item = String> {
     let keys = state.properties.iter().map(|(key, _)| key);
     let own = keys.filter(|key| key.starts_with("ldap."));
@@ -344,14 +346,14 @@ pub fn without_meaning(state: &State) -> impl Iterator<Item = String> {
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
         };
         if let Some((_, why)) = WITHOUT_MEANING.iter().find(is_it) {
-            return Some(format!("{key} means nothing here: {why}"));
+            return Some(format!("{key} is ignored: {why}"));
         }
         let mut known = REGISTRY.keys();
         let known = known.find(|known| known.eq_ignore_ascii_case(key));
         match known {
             Some(known) if known == key => None,
-            Some(known) => Some(format!("{key} means nothing: it is written {known}")),
-            None => Some(format!("{key} means nothing here")),
+            Some(known) => Some(format!("{key} is ignored: the correct spelling is {known}")),
+            None => Some(format!("{key} is ignored")),
         }
     })
 }

@@ -40,7 +40,7 @@ impl Task for LdapSync {
         if !state.properties.has_directory() {
             let was_configured = self.settings.is_some();
             self.step_down();
-            // Without a directory, an earlier failure is over.
+            // Removing the directory clears an earlier failure.
             return Ok(if was_configured {
                 Next::Idle
             } else {
@@ -91,7 +91,7 @@ fn sync_interval(state: &State) -> Duration {
     Duration::from_secs(60 * LDAP_SYNC_MINUTES.get(state))
 }
 
-/// Changes with every property about the directory.
+/// A hash of all `ldap.*` properties.
 fn fingerprint(state: &State) -> [u8; 32] {
     let mut digest = Sha256::new();
     let own = state

@@ -1,7 +1,7 @@
-//! Texts with the names of attributes in braces, such as `{givenName} {sn}`.
+//! Templates with LDAP attribute names in braces, such as `{givenName} {sn}`.
 //!
-//! `(|({displayName})({cn}))` is the first of several that is there. Openfire's properties for full
-//! names and vCards have this form.
+//! `(|({displayName})({cn}))` yields the first non-empty alternative. Openfire's properties for
+//! full names and vCards use this syntax.
 
 use std::borrow::Cow;
 
@@ -12,7 +12,7 @@ use crate::actions::properties::ldap;
 use crate::base::xml::{Place, escaped, is_allowed};
 use crate::ldap::Entry;
 
-/// The largest picture, in bytes. Every node keeps those of all people.
+/// The maximum photo size in bytes. Every node stores the photos of all users.
 const PICTURE_MAX: usize = 140_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ fn parse(mut text: &str) -> Vec<Part> {
             text = rest;
             continue;
         }
-        // At least the first character is no beginning of something else.
+        // The first character is known to be literal text.
         let next = text.char_indices().skip(1);
         let next = next.map(|(at, _)| at).find(|at| {
             let rest = text.get(*at..).unwrap_or_default();
@@ -59,7 +59,7 @@ fn parse(mut text: &str) -> Vec<Part> {
 }
 
 impl Template {
-    /// Of the name of one attribute, or of a text with several.
+    /// Parses a single attribute name, or a template with placeholders.
     pub fn of_field(text: &str) -> Self {
         let parts = match text.contains('{') {
             true => parse(text),
@@ -70,14 +70,14 @@ impl Template {
     }
 
     /// # Errors
-    /// It is no vCard. The text says what was expected.
+    /// The text is not a vCard. The error describes what was expected.
     pub fn of_vcard(text: &str) -> Result<Self, &'static str> {
         ldap::vcard(text)?;
         let (parts, is_xml) = (parse(text), true);
         Ok(Self { parts, is_xml })
     }
 
-    /// The attributes that it names.
+    /// The attributes that the template refers to.
     pub fn attributes(&self) -> Vec<String> {
         fn collect(parts: &[Part], names: &mut Vec<String>) {
             for part in parts {
@@ -95,7 +95,7 @@ impl Template {
         names
     }
 
-    /// The text for an entry.
+    /// Renders the template for an entry.
     pub fn fill(&self, entry: &Entry) -> String {
         self.filled(&self.parts, entry)
     }
@@ -115,7 +115,7 @@ impl Template {
         parts.iter().map(part).collect()
     }
 
-    /// Pictures are in Base64.
+    /// Formats an attribute value. Binary values, such as photos, are encoded in Base64.
     fn written(&self, value: &[u8]) -> String {
         let text = std::str::from_utf8(value).ok();
         let text = text.filter(|text| text.chars().all(is_allowed));

@@ -1,5 +1,5 @@
-//! Signs that the settings or the rights of `ldap.adminDN` are not what the operator intends. Both the
-//! sync and the check report them.
+//! Warnings about likely mistakes in the LDAP settings or in the permissions of `ldap.adminDN`.
+//! Both the sync and the check report them.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Erases a person: the account with all that belongs to it, and what the person has written.
+//! User erasure (GDPR): deletes an account, its data, and the messages that the user wrote.
 
 mod search;
 
@@ -17,26 +17,27 @@ use self::search::Search;
 use super::users::exists;
 use super::{AuditText, Caller, Service, ServiceError};
 
-/// How much there is of a person.
+/// Counts of the data stored for a user.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Belongings {
     pub contacts: u64,
     pub groups: u64,
-    /// Rooms in which the person has an affiliation.
+    /// Rooms in which the user has an affiliation.
     pub rooms: u64,
-    /// What clients keep on the server.
+    /// Elements in private XML storage (XEP-0049).
     pub private_elements: u64,
     pub blocked: u64,
-    /// Files that the person has uploaded.
+    /// Files that the user has uploaded.
     pub files: u64,
     pub messages: Messages,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Messages {
-    /// Those that nobody else has.
+    /// Messages that only this user has.
     pub own: u64,
-    /// What the person has written and others have: in their archives, in rooms, or waiting.
+    /// Messages written by the user that others have: in their archives, in rooms, or as offline
+    /// messages.
     pub written: u64,
 }
 
@@ -57,7 +58,7 @@ impl Belongings {
 }
 
 impl Service {
-    /// What there is to erase. `got_on` is called from time to time.
+    /// Counts what an erasure would delete. `got_on` is called periodically.
     ///
     /// # Errors
     /// [`crate::state::Refusal::UserNotFound`], or the archive cannot be read.
@@ -77,9 +78,9 @@ impl Service {
         Ok(Belongings { messages, ..found })
     }
 
-    /// Erases an account, and with `with_written` also what its user has written to others. Returns
-    /// what is gone. If it is broken off, it can be repeated: the account goes last, and is locked
-    /// until then.
+    /// Erases an account, and with `with_written` also the messages its user sent to others.
+    /// Returns counts of what was deleted. An interrupted erasure can be retried: the account is
+    /// deleted last, and is locked until then.
     ///
     /// # Errors
     /// As [`Service::delete_user`], or the archive cannot be read.
@@ -90,9 +91,10 @@ impl Service {
         with_written: bool,
         got_on: impl Fn(),
     ) -> Result<Belongings, ServiceError> {
-        // Is refused while old releases take part. Then nothing must have changed.
+        // An empty erasure is refused while nodes run an old release, so this fails before anything
+        // changes.
         self.erase_messages(caller, Vec::new()).await?;
-        // The same holds for an account that cannot be deleted in the end.
+        // Likewise, a dry run fails early if the account cannot be deleted.
         let trial = caller.nth(1).trying(&*self.read_for(caller).await?);
         self.delete_user(&trial, username.clone()).await?;
         let text = AuditText::with(
@@ -128,7 +130,7 @@ impl Service {
         self.act_unnoted(caller, erase).await.map(drop)
     }
 
-    /// Looks for the messages of a person, and passes them on in batches.
+    /// Finds a user's messages and passes them to `take` in batches.
     async fn search(
         &self,
         state: Arc<State>,

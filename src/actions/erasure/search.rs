@@ -1,4 +1,4 @@
-//! Looks for the messages of a person, and where else the state has them.
+//! Finds the messages of a user to erase, and the references to them in the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,7 +16,7 @@ pub struct Search {
     pub archive: Archive,
     pub username: Localpart,
     pub jid: BareJid,
-    /// Whether also what others have of the person is looked for.
+    /// Whether to include messages that the user sent and others have.
     pub with_written: bool,
     pub batches: Sender<Vec<Erasure>>,
 }
@@ -24,20 +24,20 @@ pub struct Search {
 /// The times of sent messages that only the sender's archive lists, by recipient and sender.
 type Unshared = BTreeMap<(Localpart, BareJid), BTreeSet<Timestamp>>;
 
-/// A search under way.
+/// A search in progress.
 struct Course<'s> {
     search: &'s Search,
-    /// Whose archive has which number.
+    /// Archive owners by archive number.
     owners: BTreeMap<u64, &'s Localpart>,
     batch: Vec<Erasure>,
     counts: Messages,
 }
 
 impl Search {
-    /// Blocks on the disk.
+    /// Runs the search. Blocks on disk I/O.
     ///
     /// # Errors
-    /// The disk failed, or nobody takes the batches any more.
+    /// Reading from disk failed, or the receiver of the batches was dropped.
     pub fn run(&self) -> io::Result<Messages> {
         let archives = &self.archive.state.messages.archives;
         let mut course = Course {
@@ -113,7 +113,7 @@ impl Course<'_> {
         Ok(())
     }
 
-    /// What waits and must not be in an archive.
+    /// Finds offline messages that are in no archive.
     fn search_waiting(&mut self) -> io::Result<()> {
         let archive = &self.search.archive;
         for id in archive.state.messages.waiting_for(&self.search.username) {
@@ -127,7 +127,7 @@ impl Course<'_> {
         Ok(())
     }
 
-    /// What rooms show to who enters. The archive may not have it any more.
+    /// Finds the user's messages in room histories, which may outlive their archive entries.
     fn search_histories(&mut self) -> io::Result<BTreeSet<u64>> {
         let mut said = BTreeSet::new();
         for (address, room) in self.search.archive.state.rooms.iter() {

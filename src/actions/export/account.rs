@@ -1,4 +1,4 @@
-//! One account, as XEP-0227 has it.
+//! Writes one account in XEP-0227 format.
 
 use std::borrow::Cow;
 use std::io;
@@ -56,7 +56,7 @@ impl<'s> Account<'s> {
         xml.raw("\n")
     }
 
-    /// What a client has written, as far as the reader may know it.
+    /// Client-supplied XML, with passwords removed unless the export includes secrets.
     pub fn shown<'x>(&self, written: &'x str) -> Cow<'x, str> {
         match self.contents.secrets {
             true => Cow::Borrowed(written),
@@ -66,7 +66,7 @@ impl<'s> Account<'s> {
 
     fn credentials(&self, xml: &mut Xml) -> io::Result<()> {
         let user = self.state().users.get(self.username);
-        // The directory keeps the passwords of its people.
+        // The passwords of LDAP users are managed by the directory.
         let user = user.filter(|user| user.entry.is_none());
         for (mechanism, hash) in [
             ("SCRAM-SHA-1", ScramHash::Sha1),
@@ -117,7 +117,7 @@ impl<'s> Account<'s> {
         xml.close("query")
     }
 
-    /// Others who wait for consent to see the user.
+    /// Pending inbound subscription requests.
     fn requests(&self, xml: &mut Xml) -> io::Result<()> {
         for (from, children) in self.state().rosters.requests(self.username) {
             let about = [

@@ -1,4 +1,4 @@
-//! Messages: those that wait, and the archive.
+//! Exports offline messages and the archive (MAM).
 
 use std::io;
 
@@ -7,7 +7,7 @@ use super::xml::Xml;
 use crate::actions::archive::{ArchiveIds, Found};
 use crate::state::messages::{Archived, Message};
 
-/// By this another server knows that no archive may list a message (XEP-0334).
+/// The hint that tells another server not to archive a message (XEP-0334).
 const TRANSIENT: &str = "no-permanent-store";
 
 impl Account<'_> {
@@ -41,7 +41,7 @@ impl Account<'_> {
         xml.close("archive")
     }
 
-    /// A message as the archive answers with it (XEP-0313 §4.2).
+    /// Writes a message as a MAM result (XEP-0313 §4.2).
     pub(super) fn result(&self, xml: &mut Xml, found: &Found) -> io::Result<()> {
         let ids = ArchiveIds::new(&self.source.secret, &self.state().messages);
         let about = [("xmlns", "urn:xmpp:mam:2"), ("id", &*ids.of(found.id))];
@@ -54,7 +54,8 @@ impl Account<'_> {
         xml.close("result")
     }
 
-    /// The whole stanza, with `more` at its end. The archive has it without addresses.
+    /// Writes the full stanza with `more` appended to its children. The archive stores it without
+    /// addresses.
     fn message(&self, xml: &mut Xml, message: &Message, more: &str) -> io::Result<()> {
         let stanza = self.shown(&message.stanza);
         let Some(rest) = stanza.strip_prefix("<message") else {

@@ -1,7 +1,7 @@
-//! Writes accounts in the portable form of XEP-0227, which other servers read, too.
+//! Exports accounts in the portable format of XEP-0227, which other servers can import.
 //!
-//! What that form has no place for comes in a namespace of Hearth's own. It is written while it is
-//! read, so memory does not grow with the archive.
+//! Data that the format does not cover uses Hearth's own namespaces. The export is streamed, so
+//! memory use does not grow with the archive.
 
 mod account;
 mod messages;
@@ -33,36 +33,36 @@ pub use self::personal::PERSON;
 pub use self::server::{JSON, SERVER};
 
 const NAMESPACE: &str = "urn:xmpp:pie:0";
-/// How much is sent at a time, in bytes.
+/// The chunk size in bytes.
 const PART: usize = 64 * 1024;
 
-/// Where accounts are read from.
+/// The data that an export reads.
 pub struct Source {
     pub archive: Archive,
     pub ledgers: Arc<dyn LedgerReader>,
     pub domain: Domain,
     /// See [`Service::room_secret`].
     pub secret: String,
-    /// What the address of every uploaded file begins with.
+    /// The URL prefix of uploaded files.
     pub files: String,
 }
 
-/// What is written of each account besides its data.
+/// What an export includes besides the account data.
 #[derive(Clone, Copy, Debug)]
 pub struct Contents {
-    /// What checks the password, and passwords of rooms. Another server needs them, and nobody else
-    /// may have them.
+    /// SCRAM credentials and room passwords. They are needed to migrate to another server, and must
+    /// not be disclosed otherwise.
     pub secrets: bool,
-    /// All that Hearth knows of the person, and no other server can use.
+    /// All other personal data that Hearth stores, which other servers cannot import.
     pub is_personal: bool,
-    /// What is nobody's own, such as groups and rooms.
+    /// Server-wide data, such as groups and rooms.
     pub server: bool,
 }
 
-/// Writes a document with these accounts. Blocks on the disk.
+/// Writes a document with the given accounts. Blocks on disk I/O.
 ///
 /// # Errors
-/// The disk failed, or `out` takes no more.
+/// Reading from disk or writing to `out` failed.
 pub fn write<'a>(
     out: &mut dyn Write,
     source: &Source,
@@ -85,11 +85,11 @@ pub fn write<'a>(
 }
 
 impl Service {
-    /// All that is stored about a person, without passwords.
+    /// Exports all data stored about a user, without passwords.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], the cluster cannot answer, or this node makes other
-    /// downloads already.
+    /// [`crate::state::Refusal::UserNotFound`], the cluster is unavailable, or this node is busy
+    /// with other downloads.
     pub async fn export_user(
         &self,
         caller: &Caller,
@@ -109,11 +109,11 @@ impl Service {
         self.export(name, accounts, contents).await
     }
 
-    /// Everything that another server can use: all accounts with their keys, groups, rooms and
-    /// settings.
+    /// Exports everything that another server can import: all accounts with their SCRAM
+    /// credentials, groups, rooms and settings.
     ///
     /// # Errors
-    /// The cluster cannot answer, or this node makes other downloads already.
+    /// The cluster is unavailable, or this node is busy with other downloads.
     pub async fn export_all(&self, caller: &Caller) -> Result<Download, ServiceError> {
         let text = AuditText::new("exported all accounts with their keys, and all messages");
         self.act(caller, text, Command::Audit(audit::Command::Note))
@@ -159,7 +159,7 @@ impl Service {
     }
 }
 
-/// Only characters that every system and every header takes.
+/// A file name with only characters that are safe in any file system and in HTTP headers.
 fn file_name(username: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     let plain = |c| if is_plain(c) { c } else { '_' };

@@ -1,6 +1,6 @@
-//! What the user has published: bookmarks, pictures, keys.
+//! Exports a user's PEP nodes, such as bookmarks, avatars and OMEMO keys.
 //!
-//! Other servers have no place for the time of an item. So it has a namespace of its own.
+//! XEP-0227 has no attribute for the time of an item, so that uses Hearth's namespace.
 
 use std::io;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ impl Account<'_> {
         }
     }
 
-    /// For another server: how the nodes are, and who may do what with them.
+    /// Writes node configurations, affiliations and subscriptions, for import into another server.
     fn configurations(&self, xml: &mut Xml) -> io::Result<()> {
         let host = Host::Account(self.username.clone());
         xml.open("pubsub", &[("xmlns", ns::PUBSUB_OWNER)])?;

@@ -1,4 +1,4 @@
-//! What is stored about an account or its person and has no place in XEP-0227.
+//! Exports the account and personal data that XEP-0227 does not cover.
 
 use std::io;
 
@@ -14,7 +14,7 @@ use crate::state::audit::Entry;
 use crate::state::groups::Role;
 use crate::state::sessions::Session;
 
-/// The namespace of this part.
+/// The XML namespace of this data.
 pub const PERSON: &str = "urn:hearth:person:0";
 
 pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
@@ -102,7 +102,7 @@ pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
     xml.close("person")
 }
 
-/// Groups and rooms.
+/// Writes group memberships and room affiliations.
 fn places(account: &Account, xml: &mut Xml) -> io::Result<()> {
     let (state, jid) = (account.state(), &account.jid);
     for name in state.groups.of(jid) {

@@ -1,5 +1,5 @@
-//! Leaves passwords out of XML that clients have written: bookmarks and invitations have those of
-//! rooms.
+//! Removes passwords from client-supplied XML. Bookmarks and invitations can contain room
+//! passwords.
 
 use std::borrow::Cow;
 
@@ -9,8 +9,8 @@ use quick_xml::reader::Reader;
 
 const PASSWORD: &str = "password";
 
-/// The same without elements and attributes that are called `password`. What cannot be read is left
-/// out.
+/// Removes elements and attributes named `password`. Malformed XML that may contain one is dropped
+/// entirely.
 pub fn without_passwords(xml: &str) -> Cow<'_, str> {
     match xml.to_ascii_lowercase().contains(PASSWORD) {
         true => Cow::Owned(strip(xml).unwrap_or_default()),
@@ -43,7 +43,7 @@ fn strip(xml: &str) -> Option<String> {
     }
 }
 
-/// `text` is the tag as it stands there.
+/// Removes the `password` attribute from a tag. `text` is the tag's source text.
 fn without_attribute<'t>(text: &'t str, tag: &BytesStart) -> Option<Cow<'t, str>> {
     let (mut kept, mut has_password) = (String::new(), false);
     for attribute in tag.attributes() {
@@ -53,7 +53,8 @@ fn without_attribute<'t>(text: &'t str, tag: &BytesStart) -> Option<Cow<'t, str>
             continue;
         }
         let (key, value) = (attribute.key.as_ref(), &attribute.value);
-        // It has at most one of the two quotes, or it could not stand there.
+        // A raw attribute value contains at most one kind of quote, because the other kind delimits
+        // it.
         let quote = if value.contains('\'') { '"' } else { '\'' };
         kept += &format!(" {key}={quote}{value}{quote}");
     }

@@ -1,7 +1,7 @@
-//! What is nobody's own: groups, rooms with their messages, nodes and settings. XEP-0227 has no place
-//! for them.
+//! Exports server-wide data that XEP-0227 does not cover: groups, rooms with their messages, PubSub
+//! nodes and system properties.
 //!
-//! Each is a JSON object (XEP-0335), as `POST /hearth/v1/import` takes it.
+//! Each is a JSON object (XEP-0335) in the format that `POST /hearth/v1/import` accepts.
 
 use std::io;
 use std::sync::Arc;
@@ -22,13 +22,13 @@ use crate::state::pubsub::{Host, Node as Stored};
 use crate::state::rooms::{Address, Room as StoredRoom};
 use crate::state::services::label;
 
-/// The namespace of this part, and of what it adds to others.
+/// The XML namespace of server-wide data, and of attributes that Hearth adds to other elements.
 pub const SERVER: &str = "urn:hearth:server:0";
-/// Text that is JSON.
+/// The namespace of JSON containers (XEP-0335).
 pub const JSON: &str = "urn:xmpp:json:0";
-/// When an item was published.
+/// The attribute with an item's publication time.
 pub const AT: &str = "h:at";
-/// How many bytes of items are in one object.
+/// The maximum size of the PubSub items in one JSON object, in bytes.
 const TOGETHER: u64 = 256 << 10;
 
 pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
@@ -55,7 +55,7 @@ pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
         };
         line(xml, &Line::Group(group))?;
     }
-    // Others end with their last occupant.
+    // Temporary rooms are destroyed when their last occupant leaves, so they are not exported.
     let rooms = || {
         state
             .rooms
@@ -144,7 +144,7 @@ fn vcard(source: &Source, xml: &mut Xml, address: &Address) -> io::Result<()> {
     line(xml, &Line::RoomVcard(vcard))
 }
 
-/// A node of the service. One with many items comes in several parts.
+/// Writes a node of the PubSub service. A large node is split into several objects.
 fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Result<()> {
     let affiliations = stored.affiliations();
     let subscriptions = stored.subscriptions();
@@ -183,7 +183,7 @@ fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Res
     line(xml, &Line::Node(Box::new(part)))
 }
 
-/// What was said to everybody in a room.
+/// Writes the groupchat messages of a room.
 fn messages(
     source: &Source,
     xml: &mut Xml,

@@ -16,7 +16,7 @@ use crate::state::{
     Applied, Collection, Context, Effect, Ledger, blocks, groups, private, rosters, vcards,
 };
 
-/// `ann` with a bit of everything, and what she has written to `bob`.
+/// The user `ann` with data of every kind, and a message from her to `bob`.
 fn source() -> Source {
     let mut world = World::with_users(&["ann", "bob"]);
     let (username, bob) = (name("ann"), BareJid::parse("bob@example.org").unwrap());

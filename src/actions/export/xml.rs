@@ -1,10 +1,10 @@
-//! Writes XML piece by piece.
+//! A streaming XML writer.
 
 use std::io::{self, Write};
 
 use crate::base::xml::{Place, escaped};
 
-/// Names and values. One with an empty value is left out.
+/// Attribute names and values. An attribute with an empty value is omitted.
 pub type Attributes<'a> = &'a [(&'static str, &'a str)];
 
 pub struct Xml<'o>(&'o mut dyn Write);
@@ -27,19 +27,19 @@ impl<'o> Xml<'o> {
         self.tag(name, attributes, "/>")
     }
 
-    /// An element with nothing but text.
+    /// Writes an element that contains only text.
     pub fn text(&mut self, name: &str, attributes: Attributes, text: &str) -> io::Result<()> {
         self.open(name, attributes)?;
         write!(self.0, "{}", escaped(text, Place::Text))?;
         self.close(name)
     }
 
-    /// XML that is well-formed already.
+    /// Writes well-formed XML verbatim.
     pub fn raw(&mut self, xml: &str) -> io::Result<()> {
         self.0.write_all(xml.as_bytes())
     }
 
-    /// A tag with this end. Without any, more attributes can follow.
+    /// Writes a tag that ends with `end`. If `end` is empty, more attributes can follow.
     pub fn tag(&mut self, name: &str, attributes: Attributes, end: &str) -> io::Result<()> {
         write!(self.0, "<{name}")?;
         for (name, value) in attributes.iter().filter(|(_, value)| !value.is_empty()) {

@@ -1,8 +1,8 @@
-//! Files that people upload: how much of that there can be, and what administrators do with it.
+//! HTTP file upload (XEP-0363): quotas, URLs, expiry and administration.
 //!
 //! ```text
-//! client ── slot ──▶ token ── upload ──▶ disks of a majority ──▶ the log has one entry
-//!                             upkeep: a node fetches what it lacks, and deletes what nobody has any more
+//! client ── slot ──▶ token ── upload ──▶ disks of a quorum ──▶ one Raft log entry
+//!                             upkeep: each node fetches missing files and deletes unreferenced ones
 //! ```
 
 mod replication;
@@ -33,7 +33,7 @@ pub use upload::{NotTaken, Uploads};
 /// The longest media type (RFC 6838).
 const KIND_MAX: usize = 255;
 
-/// What stays as it is in a name.
+/// The characters that are percent-encoded in a file name: all but the unreserved ones.
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
@@ -41,18 +41,18 @@ const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~');
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-/// How many files expire in one entry of the log.
+/// The maximum number of files expired by one log entry.
 const TOGETHER: usize = 1000;
 
-/// The address of the service, if clients are offered one. A chat service may have had the name
-/// before.
+/// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
+/// with the same name takes precedence.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
     let is_on = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
     let jid = BareJid::parse(&format!("upload.{domain}")).ok();
     jid.filter(|jid| is_on && state.services.get(jid.domain()).is_none())
 }
 
-/// The type and subtype of what a client says, if it is well-formed (RFC 9110 §8.3.1).
+/// The type and subtype of a client-supplied media type, if it is well-formed (RFC 9110 §8.3.1).
 pub fn media_type(text: &str) -> Option<&str> {
     let kind = text.split(';').next().unwrap_or_default().trim();
     let is_token = |part: &str| {
@@ -63,14 +63,14 @@ pub fn media_type(text: &str) -> Option<&str> {
     (is_token(first) && is_token(second) && kind.len() <= KIND_MAX).then_some(kind)
 }
 
-/// Whether this can be the beginning of the address of every file.
+/// Whether the text is a valid base URL for files.
 pub fn is_url(text: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '?' | '#' | '"' | '<' | '>');
     let rest = text.strip_prefix("https://").unwrap_or_default();
     rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
 }
 
-/// What the address of every file begins with: what administrators say, or else a port of this node.
+/// The base URL for files: the configured one, or else the domain with this node's port.
 pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> {
     if let Some(url) = catalog::UPLOAD_URL.get(state) {
         return Some(url.trim_end_matches('/').to_owned());
@@ -79,12 +79,12 @@ pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> 
     Some(format!("https://{host}:{}", port?))
 }
 
-/// Where a file is, on any node.
+/// The URL of a file, valid on every node.
 pub fn address(url: &str, id: &FileId, name: &str) -> String {
     format!("{url}/{id}/{}", plain(name))
 }
 
-/// The name of a file in letters that every address and every header can have.
+/// Percent-encodes a file name for use in URLs and headers.
 pub fn plain(name: &str) -> impl Display {
     utf8_percent_encode(name, PLAIN)
 }
@@ -102,8 +102,8 @@ pub fn largest(state: &State) -> u64 {
     catalog::UPLOAD_MAX_FILE.get(state).min(total).min(day)
 }
 
-/// The files of one user, or of all, whose names have this text: the largest ones first, or else the
-/// newest.
+/// The files of one user, or of all users, whose names contain `text`. Sorted largest first if
+/// `by_size` is set, otherwise newest first.
 pub fn listed(
     state: &State,
     user: Option<&str>,
@@ -124,7 +124,7 @@ pub fn listed(
     files
 }
 
-/// When the oldest files will have made room for so many bytes.
+/// The time at which enough old files will have expired to free `size` bytes.
 fn room_at(state: &State, size: u64) -> Option<Timestamp> {
     let days = Some(catalog::UPLOAD_DAYS.get(state)).filter(|days| *days > 0)?;
     let (used, total) = (
@@ -146,10 +146,10 @@ impl Service {
         files.retain(|(_, file)| inventory.is_unavailable(&file.hash));
     }
 
-    /// Removes a file. Its bytes go soon after, unless another file has the same ones.
+    /// Removes a file. Its content is deleted soon after, unless another file has the same content.
     ///
     /// # Errors
-    /// [`Refusal::FileNotFound`], or the cluster cannot answer.
+    /// [`Refusal::FileNotFound`], or the cluster is unavailable.
     pub async fn remove_file(&self, caller: &Caller, number: u64) -> Result<(), ServiceError> {
         let absent = || Refusal::FileNotFound(number);
         let state = self.read().await?;
@@ -166,10 +166,10 @@ impl Service {
         }
     }
 
-    /// Removes the files that are too old at this time.
+    /// Removes the files that have expired at `now`.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
         let state = self.local();
         let days = catalog::UPLOAD_DAYS.get(&state);
@@ -185,7 +185,7 @@ impl Service {
             self.act_alone(remove).await?;
         }
         if !old.is_empty() {
-            tracing::info!(files = old.len(), "old uploaded files are removed");
+            tracing::info!(files = old.len(), "removed expired uploaded files");
         }
         Ok(())
     }

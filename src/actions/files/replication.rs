@@ -181,7 +181,7 @@ impl Service {
     /// Waits until this node has every file of a state that another node can supply.
     ///
     /// # Errors
-    /// That takes too long.
+    /// The files did not arrive within [`BACKUP_TIMEOUT`].
     pub(in crate::actions) async fn await_files(&self, state: &State) -> Result<(), ServiceError> {
         let (cluster, deadline) = (&self.parts.cluster, Instant::now() + BACKUP_TIMEOUT);
         let store = cluster.files();

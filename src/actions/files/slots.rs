@@ -1,6 +1,7 @@
 //! Slots: permission to upload one file (XEP-0363 §5).
 //!
-//! A slot is a signed token and nothing else, so any node takes the upload, whichever gave the slot.
+//! A slot is only a signed token, so any node can accept the upload, whichever node issued the
+//! slot.
 
 use std::time::Duration;
 
@@ -18,45 +19,45 @@ use crate::state::files::{Fault, FileId};
 
 use super::{largest, limits, media_type, room_at};
 
-/// How long an upload may take to begin. The XEP recommends it.
+/// How long a slot is valid for starting the upload, as recommended by the XEP.
 const VALID: Duration = Duration::from_secs(300);
 /// The longest name of a file, in bytes. File systems have the same limit.
 const NAME_MAX: usize = 255;
-/// What a signature is for, so that none of another kind can be taken for it.
+/// Domain separation: prevents a signature made for another purpose from being accepted.
 const PURPOSE: &[u8] = b"file upload";
 /// The length of a signature, in bytes.
 const SIGNATURE: usize = 32;
 
-/// What may be uploaded.
+/// Permission to upload one file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Slot {
     pub id: FileId,
     pub owner: Localpart,
     pub name: Box<str>,
-    /// The media type, if the client has said it.
+    /// The media type, if the client specified one.
     pub kind: Option<Box<str>>,
     pub size: u64,
     until: Timestamp,
 }
 
-/// Why there is no slot.
+/// Why a slot request was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoSlot {
-    #[error("the largest file has {0} bytes")]
+    #[error("the maximum file size is {0} bytes")]
     TooLarge(u64),
-    #[error("the name of a file has 1 to 255 bytes, and not only dots")]
+    #[error("the file name must be 1 to 255 bytes long and must not consist only of dots")]
     Name,
-    #[error("a file has at least one byte")]
+    #[error("the file must not be empty")]
     Empty,
-    /// With the time when there may be room, if that is known.
+    /// A quota is exhausted. Includes the time when space may be available, if known.
     #[error("{0}")]
     Full(Fault, Option<Timestamp>),
-    #[error("this node cannot make a slot")]
+    #[error("this node cannot issue an upload slot")]
     Internal,
 }
 
 impl Service {
-    /// Gives a slot with its token.
+    /// Issues a slot and its token.
     ///
     /// # Errors
     /// See [`NoSlot`].
@@ -91,7 +92,7 @@ impl Service {
         Ok((slot, token.ok_or(NoSlot::Internal)?))
     }
 
-    /// The slot of a token, unless it is wrong or too old.
+    /// The slot encoded in a token, unless the token is invalid or expired.
     pub fn slot(&self, token: &str) -> Option<Slot> {
         let slot = verify(token, self.local().properties.cluster_key())?;
         (Timestamp::now() <= slot.until).then_some(slot)
@@ -110,7 +111,7 @@ fn signature(slot: &[u8], key: &str) -> Vec<u8> {
     ScramHash::Sha256.hmac(key.as_bytes(), &[PURPOSE, slot].concat())
 }
 
-/// Without a key of the cluster everybody could sign.
+/// Returns `None` if the cluster key is empty, because anyone could then forge tokens.
 fn sign(slot: &Slot, key: &str) -> Option<String> {
     let mut token = postcard::to_stdvec(slot).ok().filter(|_| !key.is_empty())?;
     token.extend(signature(&token, key));

@@ -52,7 +52,7 @@ pub fn start_workers(service: &Arc<Service>) {
     });
 }
 
-/// Counts the files that are on fewer than a majority of the voters. It also covers nodes of older
+/// Counts the files that are stored on fewer than a quorum of voters. It also covers nodes of older
 /// releases, which report nothing themselves.
 struct CopyCounter {
     service: Arc<Service>,

@@ -1,4 +1,4 @@
-//! Takes uploads, and gives files back.
+//! Accepts uploads and serves downloads.
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -15,29 +15,29 @@ use crate::state::files::{Command as Change, File, FileId, Upload};
 
 use super::{Slot, limits};
 
-/// How many uploads a node takes at a time,
+/// The maximum number of concurrent uploads per node.
 const TOGETHER: usize = 64;
-/// and how many of one person.
+/// The maximum number of concurrent uploads per user on a node.
 const OF_PERSON: usize = 8;
-/// What a file is whose type nobody knows.
+/// The media type of a file for which the client specified none.
 const UNKNOWN_KIND: &str = "application/octet-stream";
 
-/// Why a file was not taken.
+/// Why an upload failed.
 #[derive(Debug, thiserror::Error)]
 pub enum NotTaken<E> {
-    #[error("too many uploads are under way")]
+    #[error("too many uploads are in progress")]
     Busy,
     #[error("{0}")]
     NotKept(#[from] NotKept<E>),
-    #[error("the file is not taken: {0}")]
+    #[error("the upload was rejected: {0}")]
     Refused(#[from] ServiceError),
 }
 
-/// Whose uploads this node takes now.
+/// The owners of the uploads in progress on this node.
 #[derive(Clone, Debug, Default)]
 pub struct Uploads(Arc<Mutex<Vec<Localpart>>>);
 
-/// An upload that is under way.
+/// Counts an upload as in progress until it is dropped.
 struct Running(Uploads, Localpart);
 
 impl Uploads {
@@ -62,8 +62,8 @@ impl Drop for Running {
 }
 
 impl Service {
-    /// Takes the bytes of a file for a slot. When this returns, a majority has them on disk, and every
-    /// node knows the file.
+    /// Stores the content of a file for a slot. When this returns, a quorum has the content on
+    /// disk, and the file is visible on every node.
     ///
     /// # Errors
     /// See [`NotTaken`].
@@ -91,10 +91,10 @@ impl Service {
         Ok(())
     }
 
-    /// The file of this id, also if it was uploaded at another node a moment ago.
+    /// Finds a file by id, even if it was just uploaded through another node.
     ///
     /// # Errors
-    /// This node does not know the file, and cannot ask the others.
+    /// The file is not in the local state, and the cluster is unavailable.
     pub async fn find_file(&self, id: &FileId) -> Result<Option<Arc<File>>, ServiceError> {
         match self.local().files.with_id(id) {
             Some(file) => Ok(Some(Arc::clone(file))),
@@ -105,7 +105,7 @@ impl Service {
     /// Streams a byte range of a file, from another node if this one has no intact copy.
     ///
     /// # Errors
-    /// No reachable node has one.
+    /// No reachable node has an intact copy.
     pub async fn read_file(&self, file: &File, from: u64, length: u64) -> io::Result<Pieces> {
         let pieces = self.parts.cluster.read_file(file, from, length).await;
         pieces.ok_or_else(|| io::ErrorKind::NotFound.into())

@@ -1,6 +1,6 @@
-//! Whether things of another server can be here, and what they are then.
+//! Validates imported objects and converts them to the types of the state.
 //!
-//! Nothing here needs the state. So a dump can be checked where there is no cluster yet.
+//! Nothing here reads the state, so a dump can be checked before a cluster exists.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ pub const PRIVATE_MAX: usize = 256 << 10;
 pub const PAYLOAD_MAX: usize = 1 << 20;
 /// The longest name of a node or an item, in bytes.
 const NODE_NAME_MAX: usize = 1023;
-/// The most text of a room: its title, description, subject and password.
+/// The maximum length of a room's title, description, subject or password.
 pub const ROOM_TEXT_MAX: usize = 4_000;
 
 type Checked<T> = Result<T, Invalid>;
@@ -43,14 +43,14 @@ fn wrong(why: impl Into<String>) -> Invalid {
     Invalid::Import(why.into())
 }
 
-/// The name of an account.
+/// Validates a username.
 pub fn username(given: &str) -> Checked<Localpart> {
     let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.to_owned()))?;
     Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;
     Ok(name)
 }
 
-/// Without a time in the past the account is as old as `now`.
+/// Validates an account. Its creation time defaults to `now`.
 pub fn account(account: Account, now: Timestamp) -> Checked<(Localpart, User)> {
     let name = username(&account.username)?;
     let text = |text: Option<String>, what| -> Checked<Option<Box<str>>> {
@@ -101,21 +101,21 @@ pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucSer
     Ok((domain, service))
 }
 
-/// An element as it was written, which must be one.
+/// Parses one XML element of at most `most` bytes.
 fn element(text: &str, most: usize, what: &'static str) -> Checked<Element> {
     if text.len() > most {
         return Err(wrong(format!("{what} is larger than {} KiB", most / 1024)));
     }
     let read = Element::stored(text);
-    read.map_err(|_| wrong(format!("{what} is no XML")))
+    read.map_err(|_| wrong(format!("{what} is not well-formed XML")))
 }
 
-/// A vCard, whoever has it.
+/// Parses the vCard of a user or a room.
 pub fn vcard_element(text: &str) -> Checked<Element> {
     let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
     match vcard.is("vCard", ns::VCARD) {
         true => Ok(vcard),
-        false => Err(wrong("the vCard is another element")),
+        false => Err(wrong("the element is not a vCard")),
     }
 }
 
@@ -125,13 +125,13 @@ pub fn vcard(document: Document) -> Checked<(Localpart, String)> {
     Ok((name, document.xml.trim().to_owned()))
 }
 
-/// The vCard is canonical XML, like all items.
+/// Returns the vCard as canonical XML, the form in which all PubSub items are stored.
 pub fn room_vcard(vcard: &RoomVcard, server: &Domain) -> Checked<(Address, String)> {
     let address = address(&vcard.room, server)?;
     Ok((address, vcard_element(&vcard.xml)?.to_string()))
 }
 
-/// The owner, the key and the element.
+/// Validates an element of private XML storage. Returns its owner, its key and the element.
 pub fn private(document: Document) -> Checked<(Localpart, String, String)> {
     let name = username(&document.username)?;
     let stored = element(document.xml.trim(), PRIVATE_MAX, "the private element")?;
@@ -142,7 +142,7 @@ pub fn private(document: Document) -> Checked<(Localpart, String, String)> {
     Ok((name, key, document.xml.trim().to_owned()))
 }
 
-/// What an item has, as canonical XML.
+/// An item's payload as canonical XML.
 pub fn payload(written: &str) -> Checked<String> {
     match written.trim() {
         "" => Ok(String::new()),
@@ -150,23 +150,23 @@ pub fn payload(written: &str) -> Checked<String> {
     }
 }
 
-/// Whether a node or an item can have this name.
+/// Whether this is a valid node name or item id.
 pub fn is_node_name(name: &str) -> bool {
     (1..=NODE_NAME_MAX).contains(&name.len())
 }
 
-/// Without a time in the past, the node and its items are as old as `now`.
+/// Validates a PubSub node. Missing timestamps of the node and its items default to `now`.
 pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<Restoration> {
     let host = match &node.username {
         Some(name) => Host::Account(username(name)?),
         None => Host::Service,
     };
     if !is_node_name(&node.name) || !node.items.iter().all(|item| is_node_name(&item.id)) {
-        return Err(wrong("a node or an item has no name, or a very long one"));
+        return Err(wrong("a node name or an item id is empty or too long"));
     }
     let mut settings = node.settings;
     if !node.items.is_empty() {
-        // They were kept, whatever the node says.
+        // The source server persisted these items, whatever the node's configuration says.
         settings.push(Setting::Persists(true));
     }
     let affiliation = |(who, what): (String, _)| Ok((jid(&who)?.into_bare(), what));
@@ -207,7 +207,7 @@ fn jid(text: &str) -> Checked<Jid> {
     Jid::parse(text).map_err(|_| Invalid::Jid(text.to_owned()))
 }
 
-/// The list of a user, whose address nobody has in his own list.
+/// Validates a user's roster and pending subscription requests.
 pub fn roster(roster: Roster) -> Checked<List> {
     let owner = username(&roster.username)?;
     let mut contacts = BTreeMap::new();
@@ -248,13 +248,13 @@ pub fn roster(roster: Roster) -> Checked<List> {
     })
 }
 
-/// What is in a presence stanza, as canonical XML.
+/// The children of a presence stanza, as canonical XML.
 fn content_of(presence: &str) -> Option<String> {
     let presence = client_element(presence)?;
     Some(presence.children().map(ToString::to_string).collect())
 }
 
-/// Reads an element that stood in a stream, which had declared its namespace.
+/// Parses an element that inherited the `jabber:client` namespace from its stream.
 fn client_element(text: &str) -> Option<Element> {
     let inside = format!("<x xmlns='{}'>{text}</x>", ns::CLIENT);
     let outside = Element::stored(&inside).ok()?;
@@ -349,19 +349,19 @@ pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
     })
 }
 
-/// Whether a text is a message.
+/// Whether the text is a well-formed message stanza.
 pub fn is_message(text: &str) -> bool {
     client_element(text).is_some_and(|one| one.is("message", ns::CLIENT))
 }
 
-/// What the other server has written into a stanza for itself alone.
+/// The namespace of archive markers that only the source server can interpret.
 const ARCHIVED: &str = "urn:xmpp:mam:tmp";
 const ADDRESSES: &str = "http://jabber.org/protocol/address";
 
 pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
     let (from, to) = (jid(&message.from)?, jid(&message.to)?);
     let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
-    let mut stanza = stanza.ok_or_else(|| wrong("the message is no XML"))?;
+    let mut stanza = stanza.ok_or_else(|| wrong("the message is not a well-formed XML stanza"))?;
     let is_ours = |by: Option<&str>| {
         by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
     };
@@ -369,7 +369,7 @@ pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
         ns::STANZA_ID => child.name() != "stanza-id",
         ns::DELAY => !is_ours(child.attr("from")),
         ns::OCCUPANT_ID | ARCHIVED => false,
-        // It may tell the real address of somebody in a room.
+        // An `ofrom` address can reveal the real JID of a room occupant.
         ADDRESSES => child
             .children()
             .all(|one| one.attr("type") != Some("ofrom")),

@@ -30,7 +30,7 @@ impl Run<'_> {
     ) -> Result<Fates, ServiceError> {
         let mut fates = Vec::new();
         let mut valid = Vec::new();
-        // Without one of them, such as the user filter, the wrong people could log in.
+        // Skipping an invalid setting, such as the user filter, could let the wrong users log in.
         for setting in all.flat_map(|directory| directory.settings) {
             match self.service.checked(&setting.key, setting.value.clone()) {
                 Ok(_) => valid.push(setting),

@@ -1,4 +1,4 @@
-//! What the audit log says about earlier imports, and about names that changed hands since.
+//! The history of earlier imports, and of names reassigned since, as read from the audit log.
 //!
 //! A dump identifies users and groups only by name. Once the holder of a name has been renamed or
 //! deleted, the dump's data under that name does not belong to the next holder.
@@ -32,7 +32,7 @@ pub struct History {
 /// Renames and deletions since the first import.
 #[derive(Clone, Debug, Default)]
 struct Names {
-    /// When each name was given up.
+    /// When each name was released.
     released: HashMap<String, Timestamp>,
     /// The names that were taken by a rename, with the holder's original name if they had one.
     renamed: HashMap<String, Option<String>>,
@@ -101,8 +101,8 @@ impl History {
         self.last_report.get(kind).copied()
     }
 
-    /// Whether the account took its name after an earlier holder gave it up. An account that an import
-    /// has recreated from the dump is that earlier holder.
+    /// Whether the account took its name after an earlier holder released it. An account that an
+    /// import has recreated from the dump is that earlier holder.
     pub fn is_successor(&self, name: &str, user: &User) -> bool {
         let Some(released) = self.users.released.get(name) else {
             return false;

@@ -1,4 +1,5 @@
-//! Decides whether the user or group that the dump names is here to receive data and rights.
+//! Decides whether a user or group named in the dump exists here to receive its data and
+//! permissions.
 //!
 //! Nothing is stored for a name without a holder, because whoever takes the name would inherit it.
 
@@ -40,7 +41,7 @@ impl Run<'_> {
         }
     }
 
-    /// Why this JID gets nothing. Those of other domains are never skipped.
+    /// The reason to skip this JID, if any. JIDs of other domains are never skipped.
     pub(super) fn why_skip_jid(&self, jid: &BareJid) -> Option<&'static str> {
         self.why_skip_user(&jid.local_user(self.service.domain())?)
     }
@@ -53,7 +54,7 @@ impl Run<'_> {
     }
 
     /// Whether the last import of this kind of object had to skip the account, because it is newer.
-    /// Any other account that lacks a right from the dump has lost it on purpose.
+    /// Any other account that lacks a permission from the dump has lost it on purpose.
     pub(super) fn is_newer_than_import(&self, jid: &BareJid, kind: &str) -> bool {
         let name = jid.local_user(self.service.domain());
         let user = name.and_then(|name| self.state.users.get(&name));
@@ -61,14 +62,15 @@ impl Run<'_> {
         both.is_some_and(|(user, imported)| user.created >= imported)
     }
 
-    /// Owns a room or node whose owners were all skipped.
+    /// The administrator who becomes the owner of a room or node whose owners were all skipped.
     pub(super) fn fallback_owner(&self) -> Option<BareJid> {
         let admins = || self.state.properties.admins(self.service.domain());
         let present = admins().find(|admin| self.why_skip_jid(admin).is_none());
         present.or_else(|| admins().next())
     }
 
-    /// Removes the lines whose user or group is missing or is somebody else by now, and reports them.
+    /// Removes and reports the lines whose user or group is missing or whose name has been
+    /// reassigned.
     pub(super) fn skip_without_holder(&self, lines: &mut Vec<Line>) -> Fates {
         let mut fates = Vec::new();
         lines.retain(|line| {

@@ -1,6 +1,6 @@
-//! What another server had, a line of JSON for each thing.
+//! The import format: one line of JSON for each object of the source server.
 //!
-//! Names and addresses are texts here: whoever takes a line in has to check them.
+//! Names and JIDs are plain strings here, and must be validated by the receiver.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,8 +13,8 @@ use crate::state::pubsub::{self, Setting};
 use crate::state::rooms::Settings;
 use crate::state::rosters::Subscription;
 
-/// One thing. Those that others need come first: the directory, services, accounts, nodes, all else that belongs to
-/// accounts, groups, rooms, messages by time, properties.
+/// One object to import. Dependencies come first: the directory, services, accounts, nodes, other
+/// account data, groups, rooms, messages in chronological order, properties.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum Line {
@@ -26,20 +26,20 @@ pub enum Line {
     /// An element of private storage (XEP-0049).
     Private(Document),
     Blocks(Blocks),
-    /// A node of publish-subscribe. One with many items comes in several lines.
+    /// A PubSub or PEP node. A node with many items spans several lines.
     Node(Box<Node>),
     Roster(Roster),
     Group(Group),
     Room(Box<Room>),
-    /// The name of a room that nobody can use again.
+    /// The name of a retired room, which cannot be reused.
     Retired(RoomName),
     Message(Message),
     Property(Property),
-    /// The last line. It has the counts of what was done.
+    /// The last line, with the counts of what was imported.
     End(Ending),
-    /// How the company's directory is reached. Its people come at once, for the rest belongs to them.
+    /// The LDAP settings. Users are synced immediately, because the remaining data belongs to them.
     Directory(Directory),
-    /// It comes after its room.
+    /// A room's vCard. It must follow its room.
     RoomVcard(RoomVcard),
     Seen(Seen),
     AccountExtras(AccountExtras),
@@ -65,33 +65,33 @@ pub struct GroupSharing {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Directory {
-    /// The properties `ldap.*`.
+    /// The `ldap.*` properties.
     pub settings: Vec<Property>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Beginning {
-    /// What is imported, such as the name of a file.
+    /// The source of the import, such as a file name.
     pub source: String,
-    /// The XMPP domain of the other server.
+    /// The XMPP domain of the source server.
     pub domain: String,
-    /// How many messages there will be.
+    /// The number of messages in the import.
     pub messages: u64,
-    /// What there will be, for the audit log.
+    /// A summary of what will be imported, for the audit log.
     pub about: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Ending {
-    /// What has come over, for the audit log.
+    /// A summary of what was imported, for the audit log.
     pub about: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ChatService {
-    /// The labels before the domain.
+    /// The subdomain of the service.
     pub name: String,
     pub description: Option<String>,
     pub hidden: bool,
@@ -100,11 +100,12 @@ pub struct ChatService {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Account {
     pub username: String,
-    /// For each SCRAM mechanism that the account can use. Without any, nobody can log in.
+    /// One credential for each SCRAM mechanism that the account supports. Without any, it cannot
+    /// log in.
     pub credentials: Vec<Credential>,
     pub name: Option<String>,
     pub email: Option<String>,
-    /// `None`: now.
+    /// Defaults to the time of the import.
     pub created: Option<Timestamp>,
     pub modified: Option<Timestamp>,
     pub properties: Vec<(String, String)>,
@@ -120,14 +121,14 @@ pub struct Document {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Node {
-    /// The user whose node it is. The others are those of the whole server.
+    /// The owner of a PEP node. Absent for a node of the server's PubSub service.
     pub username: Option<String>,
     pub name: String,
-    /// `None`: now.
+    /// Defaults to the time of the import.
     pub created: Option<Timestamp>,
-    /// What is other than by default.
+    /// The settings that differ from the defaults.
     pub settings: Vec<Setting>,
-    /// Besides that user.
+    /// Affiliations other than that of the PEP node's owner.
     pub affiliations: Vec<(String, pubsub::Affiliation)>,
     pub subscriptions: Vec<(String, pubsub::Subscription)>,
     pub items: Vec<Item>,
@@ -136,14 +137,14 @@ pub struct Node {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Item {
     pub id: String,
-    /// An element, or nothing.
+    /// An XML element, or an empty string.
     pub payload: String,
-    /// `None`: now.
+    /// Defaults to the time of the import.
     pub at: Option<Timestamp>,
     pub publisher: Option<String>,
 }
 
-/// When a user was online last.
+/// When a user was last online.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Seen {
     pub username: String,
@@ -164,7 +165,7 @@ pub struct Blocks {
 pub struct Roster {
     pub username: String,
     pub contacts: Vec<Contact>,
-    /// Who has asked to see the user, and what is in the stanza, as XML.
+    /// Pending subscription requests: the requester's JID and the stanza as XML.
     pub requests: Vec<(String, String)>,
 }
 
@@ -174,9 +175,9 @@ pub struct Contact {
     pub nickname: Option<String>,
     pub groups: Vec<String>,
     pub subscription: Subscription,
-    /// Whether the user waits for the consent of the contact.
+    /// Whether the user's subscription request to the contact is pending.
     pub asked: bool,
-    /// Whether the contact may see the user as soon as he asks.
+    /// Whether a subscription request from the contact is pre-approved.
     #[serde(default)]
     pub approved: bool,
 }
@@ -186,7 +187,7 @@ pub struct Group {
     pub name: String,
     pub description: Option<String>,
     pub shared: bool,
-    /// Who else sees its people, and under which name.
+    /// Who else sees the group in their roster, and under which name.
     #[serde(default)]
     pub sharing: Sharing,
     /// Users by JID or name.
@@ -196,7 +197,7 @@ pub struct Group {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomName {
-    /// The labels before the domain.
+    /// The subdomain of the chat service.
     pub service: String,
     pub room: String,
 }
@@ -212,7 +213,7 @@ pub struct Room {
     pub affiliations: Vec<Affiliated>,
 }
 
-/// The vCard of a room, mostly for its picture.
+/// The vCard of a room, mainly used for its avatar.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomVcard {
     pub room: RoomName,
@@ -223,7 +224,7 @@ pub struct RoomVcard {
 pub struct Subject {
     pub text: String,
     pub at: Option<Timestamp>,
-    /// A nickname.
+    /// The nickname of the occupant who set the subject.
     pub by: Option<String>,
 }
 
@@ -239,13 +240,14 @@ pub struct Affiliated {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Message {
     pub at: Timestamp,
-    /// In a room: the occupant, or the sender's real address if he has gone without a nickname.
+    /// The sender. In a room, this is the occupant JID, or the real JID if the sender's nickname is
+    /// unknown.
     pub from: String,
     pub to: String,
     pub stanza: String,
-    /// Whether the recipient has not got it yet.
+    /// Whether this is an offline message that has not been delivered yet.
     pub waits: bool,
-    /// If it was said to everybody in a room: by whom, by the real JID.
+    /// For a groupchat message, the sender's real JID.
     pub said_by: Option<String>,
 }
 
@@ -253,12 +255,12 @@ pub struct Message {
 pub struct Property {
     pub key: String,
     pub value: String,
-    /// Whether it takes the place of another value in any case.
+    /// Whether it replaces an existing value even if the import does not replace other objects.
     pub replaces: bool,
 }
 
 impl Line {
-    /// The name of a group.
+    /// The group's name, if this line is a group.
     pub fn group(&self) -> Option<String> {
         match self {
             Self::Group(group) => Some(group.name.clone()),

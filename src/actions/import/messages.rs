@@ -43,7 +43,7 @@ impl Run<'_> {
         }
     }
 
-    /// The parties to a message whose names have changed hands.
+    /// The parties to a message whose names have been reassigned.
     fn reassigned(&self, message: &Restored) -> Vec<ArchiveOwner> {
         let mut owners = message.owners(self.service.domain());
         owners
@@ -51,8 +51,8 @@ impl Run<'_> {
         owners
     }
 
-    /// Keeps messages from the next holder of a name, and returns their positions. Positions must have
-    /// no gaps, so such a message stays in the command as one that no archive keeps.
+    /// Withholds messages from the next holder of a name, and returns their positions. Positions
+    /// must have no gaps, so such a message stays in the command, marked as transient.
     fn withhold(&self, restoration: &mut Restoration) -> HashSet<u64> {
         let archive = &self.state.messages;
         let known = archive.resume_position(&self.import.id, self.state.nodes.format());
@@ -106,7 +106,8 @@ impl Run<'_> {
         Ok(fates)
     }
 
-    /// What an import would add, and whether the archive still has what earlier runs stored.
+    /// Determines what an import would add, and whether the archive still has what earlier runs
+    /// stored.
     async fn compare_messages(&self, restoration: Restoration) -> Result<Fates, ServiceError> {
         let format = self.state.nodes.format();
         let known = self.state.messages.resume_position(&self.import.id, format);
@@ -148,7 +149,8 @@ impl Run<'_> {
         Ok(fates)
     }
 
-    /// The marks of the existing owners for whom an earlier run skipped the message, or did not.
+    /// The index keys of the existing owners for whom an earlier run skipped the message (if
+    /// `was_skipped`) or did not skip it.
     fn marks(&self, message: &Restored, position: u64, was_skipped: bool) -> Vec<Mark> {
         let skipped = &self.state.messages.skipped;
         let owners = message.owners(self.service.domain()).into_iter();
@@ -158,7 +160,7 @@ impl Run<'_> {
             .collect()
     }
 
-    /// The mark of the owner's archive, if the account or room exists.
+    /// The index key of the owner's archive, if the account or room exists.
     fn mark_of(&self, owner: &ArchiveOwner) -> Option<Mark> {
         match owner {
             ArchiveOwner::User(name) => {

@@ -1,9 +1,9 @@
-//! Takes in what another server had: accounts with their passwords, contacts, groups, rooms and
+//! Imports data from another server: accounts with their passwords, rosters, groups, rooms and
 //! messages.
 //!
-//! It comes in lines, many in one request. What is missing is created, what is equal stays, and what
-//! differs stays too, unless the import replaces it. So an import can be repeated, and goes on after
-//! an interruption. The audit log has an entry for its beginning and one for its end.
+//! The data arrives as lines, many per request. Missing objects are created. Existing objects are
+//! left unchanged, unless they differ and the import is set to replace them. An import is therefore
+//! idempotent and can resume after an interruption. The audit log records its start and its end.
 
 pub mod check;
 mod directory;
@@ -32,24 +32,24 @@ pub(super) use history::History;
 use line::{Beginning, Ending, Line};
 pub use tally::{Done, Fate, Tally};
 
-/// How many things, and about how many bytes of them, are in one command.
+/// The maximum number of objects in one command, and their approximate maximum size in bytes.
 const TOGETHER: usize = 256;
 const TOGETHER_BYTES: usize = 256 << 10;
-/// How many commands are under way at once.
+/// The maximum number of commands in flight.
 const AT_ONCE: usize = 32;
 
-/// What the lines of a request belong to.
+/// The import that the lines of a request belong to.
 #[derive(Clone, Debug)]
 pub struct Import {
-    /// A digest of all messages of the other server.
+    /// A digest of all messages of the source server.
     pub id: ImportId,
-    /// Whether things take the place of those that differ.
+    /// Whether imported objects replace existing ones that differ.
     pub replaces: bool,
-    /// How many messages came before those of this request.
+    /// The number of messages that precede those in this request.
     pub before: u64,
 }
 
-/// Things of one kind that are being taken in.
+/// The context for importing a batch of objects of one kind.
 struct Run<'r> {
     service: &'r Service,
     caller: &'r Caller,
@@ -58,13 +58,13 @@ struct Run<'r> {
     history: Arc<History>,
 }
 
-/// What became of things, by their names.
+/// The outcome for each object, by name.
 type Fates = Vec<(String, Fate)>;
 
-/// One thing, what is to become of it, and the commands for that.
+/// An object's name, its planned outcome, and the commands that achieve it.
 type Plan = (String, Fate, Vec<Command>);
 
-/// The things in lines of this kind.
+/// Extracts the objects from lines of the given kind.
 macro_rules! only {
     ($lines:expr, $kind:ident) => {
         $lines.into_iter().filter_map(|line| match line {
@@ -75,11 +75,11 @@ macro_rules! only {
 }
 
 impl Service {
-    /// Takes in some lines of an import. `got_on` is called after each command.
+    /// Imports some lines. `got_on` is called after each batch.
     ///
     /// # Errors
-    /// The import has not begun, or cannot begin here; or the cluster cannot answer. Then the same
-    /// lines can be sent again.
+    /// The import has not started or cannot start on this cluster, or the cluster is unavailable.
+    /// The same lines can be sent again.
     pub async fn import(
         &self,
         caller: &Caller,
@@ -87,7 +87,7 @@ impl Service {
         lines: Vec<Line>,
         got_on: impl Fn(),
     ) -> Result<Done, ServiceError> {
-        // It may bring the password of an administrator.
+        // An import may set an administrator's password.
         if caller.authority != Authority::Full {
             return Err(Refusal::AdministratorsOnly.into());
         }
@@ -177,19 +177,20 @@ impl Service {
     ) -> Result<Done, ServiceError> {
         let own = self.domain().as_str();
         if beginning.domain != own {
-            let (theirs, why) = (&beginning.domain, "and names cannot move to another domain");
+            let (theirs, why) = (&beginning.domain, "and accounts cannot be migrated to another domain");
             let why = format!("this cluster serves {own}, the other server {theirs}, {why}");
             return Err(Invalid::Import(why).into());
         }
         if beginning.messages > 0 && !state.messages.can_restore(&import.id) {
-            let why = "the archive has other messages already, and takes no older ones: leave out the parts messages and history";
+            let why = "the archive already has other messages, so older ones cannot be imported: skip the parts messages and history";
             return Err(Invalid::Import(why.into()).into());
         }
         let summary = format!("{}{}", history::BEGAN, beginning.source);
         let text = AuditText::with(summary, beginning.about.clone());
         let begin = Command::Audit(Audit::BeginImport(import.id));
         self.act(caller, text, begin).await?;
-        // A comparison needs all messages, and so does a run that may add skipped ones.
+        // A dry run compares all messages, and a run that may add skipped messages needs all of
+        // them too.
         let resume_at = match caller.is_trying() || !state.messages.skipped.is_empty() {
             true => 0,
             false => state
@@ -219,7 +220,7 @@ impl Service {
 }
 
 impl Run<'_> {
-    /// Carries out plans, several at once.
+    /// Executes plans concurrently.
     async fn carry_out(&self, plans: Vec<Plan>) -> Result<Fates, ServiceError> {
         let plans = plans.into_iter().map(|(name, fate, commands)| async move {
             for command in commands {
@@ -240,7 +241,7 @@ impl Run<'_> {
         }
     }
 
-    /// Sends a command that answers for each of its things.
+    /// Executes a batch command that returns one result per object.
     async fn each(&self, command: Command) -> Result<Vec<Option<Refusal>>, ServiceError> {
         match self.service.act_within(self.caller, command).await? {
             Reply::Each(refusals) => Ok(refusals),
@@ -250,8 +251,8 @@ impl Run<'_> {
         }
     }
 
-    /// What becomes of a thing that was refused. Whoever only tries an import has not done what
-    /// comes before.
+    /// The outcome for an object whose command was refused. In a dry run, the objects it depends on
+    /// have not been created, so "not found" is not an error.
     fn refusal(&self, planned: Fate, refusal: Refusal) -> Fate {
         let is_missing = matches!(
             refusal,
@@ -262,13 +263,14 @@ impl Run<'_> {
         );
         match refusal {
             _ if self.caller.is_trying() && is_missing => planned,
-            // What the company's directory has stays.
+            // Data managed by the LDAP directory is never replaced.
             Refusal::InDirectory(_) => Fate::Different,
             refusal => Fate::Refused(refusal.to_string()),
         }
     }
 
-    /// What is to become of a thing. `is_same` compares it with what is here.
+    /// The planned outcome for an object. `is_same` is the result of comparing it with the existing
+    /// object, or `None` if there is none.
     fn fate(&self, is_same: Option<bool>) -> Fate {
         match is_same {
             None => Fate::New,

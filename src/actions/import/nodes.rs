@@ -1,4 +1,4 @@
-//! Nodes of publish-subscribe of another server: bookmarks, pictures, keys, news.
+//! Imports PubSub and PEP nodes, such as bookmarks, avatars, OMEMO keys and news feeds.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use super::{Done, Fate, Fates, Plan, Run, ServiceError, check};
 type Payloads = HashMap<Arc<str>, Arc<str>>;
 
 impl Run<'_> {
-    /// Items that are missing come in, whatever becomes of the rest.
+    /// Missing items are imported even if the node differs and is not replaced.
     pub(super) async fn nodes(
         &mut self,
         all: impl Iterator<Item = Box<Node>>,
@@ -133,15 +133,15 @@ impl Run<'_> {
     }
 }
 
-/// People may have come and gone. That is no difference.
+/// Whether the node's configuration is the same. Affiliations and subscriptions are not compared.
 fn is_configured(old: &Stored, new: &Restoration) -> bool {
-    // A node with many items comes in parts, of which the last may have none.
+    // A node with many items spans several lines, the last of which may have no items.
     let keeps = Setting::Persists(old.config.persists);
     let config = Config::of(&new.address).with(&new.settings);
     config.with(&[keeps]) == old.config
 }
 
-/// Whether an item that is not here would stay. Newer ones may have taken its place.
+/// Whether a missing item would be retained. Newer items may have displaced it.
 fn has_place(old: &Stored, item: &Restored, most: u32) -> bool {
     let newer = old.items().iter().filter(|other| other.at > item.at);
     let most = usize::try_from(old.config.max_items.min(most)).unwrap_or(usize::MAX);

@@ -1,4 +1,4 @@
-//! Accounts of another server, and what belongs to them.
+//! Imports accounts and their vCards, private storage, last-seen times and rosters.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use super::{Done, Fate, Fates, Run, ServiceError, check};
 use crate::actions::Invalid;
 use crate::actions::pubsub::{BOOKMARK_LIST, is_on, vcard4};
 
-/// The account that the first start of a cluster makes, and its display name.
+/// The username and display name of the account created when a cluster first starts.
 const ADMIN: (&str, &str) = ("admin", "Administrator");
 
 impl Run<'_> {
@@ -48,7 +48,8 @@ impl Run<'_> {
                 Some(old) if is_untouched(&name, old) => Fate::Replaced,
                 old => self.fate(old.map(|_| false)),
             };
-            // An interruption must not let anybody in, so a lock is made up for.
+            // An interrupted import may have created the account without its lock, so a missing
+            // lock is added.
             let is_open = !self.state.lockouts.contains(&name);
             if is_locked && is_open && fate != Fate::Different {
                 to_lock.push(Command::Lockouts(Lockout::Lock(name.clone())));
@@ -71,7 +72,7 @@ impl Run<'_> {
             let kept = names.into_iter().zip(refusals);
             exist.extend(kept.filter_map(|(name, why)| why.map(|_| name)));
         }
-        // Somebody has made these just now, or they belong to the company's directory.
+        // These accounts were created concurrently, or belong to the LDAP directory.
         for (name, fate) in &mut fates {
             if exist.contains(name) {
                 *fate = Fate::Different;
@@ -112,7 +113,7 @@ impl Run<'_> {
             let whole = Some(vcard.clone());
             let mut split = self.service.split_vcard(&self.state, username, whole);
             let has_photo = split.vcard.rest.as_deref() != Some(&vcard);
-            // What is published is newer than the photo.
+            // A published avatar is newer than the vCard photo.
             if shows_one && !(has_photo && self.import.replaces) {
                 Arc::make_mut(&mut split.vcard.revision).changes.clear();
             }
@@ -149,7 +150,7 @@ impl Run<'_> {
         self.plan(documents, |one| one.username.clone(), plan).await
     }
 
-    /// Who was here since then is as he is.
+    /// Imports last-seen times. A more recent time on this server is kept.
     pub(super) async fn seen(
         &mut self,
         all: impl Iterator<Item = line::Seen>,
@@ -226,7 +227,7 @@ impl Run<'_> {
         fates
     }
 
-    /// Whether a list is as it is here, if there is one.
+    /// Whether the roster equals the existing one. `None` if there is none.
     fn compare(&self, list: &List) -> Option<bool> {
         let rosters = &self.state.rosters;
         let contacts: BTreeMap<_, _> = rosters.of(&list.owner).collect();
@@ -238,7 +239,7 @@ impl Run<'_> {
             let entry = contacts.get(jid);
             entry.is_some_and(|entry| entry.subscription.is_seen())
         };
-        // Who is seen already has nothing to ask for.
+        // A request from a contact who is already subscribed is redundant.
         let asking = list.requests.iter().map(|(jid, _)| jid);
         let asking: BTreeSet<_> = asking.filter(|jid| !is_seen(jid)).collect();
         let is_known = |(jid, entry): &(BareJid, Contact)| {
@@ -249,7 +250,7 @@ impl Run<'_> {
         Some(is_same && requests == asking)
     }
 
-    /// Makes a plan for each thing, and carries them out. Whatever is to stay needs no command.
+    /// Plans each object and executes the plans. Objects that stay unchanged need no command.
     pub(super) async fn plan<T>(
         &self,
         things: impl Iterator<Item = T>,
@@ -270,7 +271,7 @@ impl Run<'_> {
     }
 }
 
-/// Whether what is here is what a split leaves there, if there is anything.
+/// Whether the stored data equals the result of the split. `None` if nothing is stored.
 fn is_same_split(old: Option<&Arc<str>>, new: &Split) -> Option<bool> {
     let is_whole = new.revision.changes.is_empty();
     match old {
@@ -279,8 +280,8 @@ fn is_same_split(old: Option<&Arc<str>>, new: &Split) -> Option<bool> {
     }
 }
 
-/// Whether it is the administrator of a new cluster, as its first start has made it. Whoever moves
-/// in brings his own.
+/// Whether this is the unmodified administrator account of a new cluster. An imported account of
+/// the same name replaces it.
 fn is_untouched(name: &Localpart, user: &User) -> bool {
     (name.as_str(), user.name.as_deref()) == (ADMIN.0, Some(ADMIN.1))
         && user.created == user.modified
@@ -288,7 +289,7 @@ fn is_untouched(name: &Localpart, user: &User) -> bool {
         && user.properties.is_empty()
 }
 
-/// Whether an account is as the other server had it. It may have got better keys meanwhile.
+/// Whether an account equals that of the source server. Its hash may have been upgraded since.
 fn is_same(old: &User, new: &User, has_time: bool) -> bool {
     let texts = |user: &User| (user.name.clone(), user.email.clone());
     texts(old) == texts(new)

@@ -1,4 +1,4 @@
-//! Groups, chat services and rooms of another server.
+//! Imports groups, chat services and rooms.
 
 use std::collections::HashMap;
 
@@ -34,7 +34,8 @@ impl Run<'_> {
         self.carry_out(plans).await
     }
 
-    /// Removes and reports the members without a holder, and audiences whose name has changed hands.
+    /// Removes and reports the members without a holder, and audiences whose name has been
+    /// reassigned.
     fn skip_members(&self, name: &str, group: &mut GroupDefinition, done: &mut Done) {
         let (mut members, mut audiences) = (Vec::new(), Vec::new());
         for list in group.admins.iter_mut().chain(&mut group.members) {
@@ -96,7 +97,7 @@ impl Run<'_> {
         })
     }
 
-    /// A service that is here keeps its description.
+    /// An existing service keeps its description.
     pub(super) async fn services(
         &mut self,
         all: impl Iterator<Item = ChatService>,
@@ -229,14 +230,14 @@ fn is_same_group(old: &Stored, new: &GroupDefinition) -> bool {
         && is_all(groups::Role::Member, &new.members)
 }
 
-/// What happens in a room, such as a new subject, is no difference.
+/// Changes from normal use of a room, such as a new subject, are ignored.
 fn is_same_room(old: &StoredRoom, new: &Definition) -> bool {
     *old.settings == new.settings
         && new.created.is_none_or(|created| created == old.created)
         && has_people_of(old, new)
 }
 
-/// Whether the same people have the same affiliations. Of somebody named twice the last one counts.
+/// Whether the affiliations are the same. If a JID is listed twice, the last entry counts.
 fn has_people_of(old: &StoredRoom, new: &Definition) -> bool {
     let wanted = new.affiliations.iter().map(|one| match &one.name {
         UserOrGroup::Jid(jid) => (Affiliate::User(jid.bare.clone()), one.affiliation),

@@ -1,4 +1,4 @@
-//! Privacy lists and blocklists of another server. An import never unblocks an address.
+//! Imports privacy lists and blocklists. An import never unblocks an address.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Imports system properties. Those that grant rights keep only the users and groups that are here.
+//! Imports system properties. Those that grant permissions keep only the users and groups that
+//! exist here.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +11,7 @@ use crate::base::userref::{Reference, reference};
 use crate::state::Command;
 use crate::state::properties::{ADMIN_GROUP, ADMINS, Command as Properties, JID_LISTS};
 
-/// What the report calls the skipped entries of lists.
+/// The report key for skipped entries of permission lists.
 const RIGHTS: &str = "rights";
 const PROPERTIES: &str = "properties";
 
@@ -78,7 +79,8 @@ impl Run<'_> {
         }
         let is_whole = left_out.is_empty();
         done.add(RIGHTS, left_out);
-        // In particular, the current administrators stay if none of the dump's is here.
+        // In particular, the current administrators are kept if none of those in the dump exists
+        // here.
         if kept.is_empty() && !is_whole {
             return (Fate::Skipped(None), String::new());
         }

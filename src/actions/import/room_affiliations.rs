@@ -11,7 +11,7 @@ use crate::state::rooms::{
 use super::holders::skipped;
 use super::{Fate, Fates, Plan, Run};
 
-/// What the report calls them. It counts only those that are skipped or changed later.
+/// The report key for affiliations. It counts only those that are skipped or changed later.
 pub const AFFILIATIONS: &str = "room affiliations";
 
 impl Run<'_> {

@@ -1,4 +1,4 @@
-//! What became of the things that were to be taken in.
+//! The outcomes of an import, per object and counted by kind.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,18 +9,18 @@ use serde::{Deserialize, Serialize};
 use super::Fates;
 use super::line::Line;
 
-/// How many names of things an answer has. More are only counted.
+/// The maximum number of names in each list of a response. Further objects are only counted.
 const NAMED_MAX: usize = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fate {
     New,
-    /// It was here already, just so.
+    /// An identical object already exists.
     Same,
     Replaced,
-    /// Another one is here, and stays.
+    /// A different object exists and is kept.
     Different,
-    /// It cannot be here. The text says why.
+    /// The object is invalid or was refused, with the reason.
     Refused(String),
     /// It was not stored because its account, group or room is missing. This is not an error, and a
     /// later run adds it. The report names it if there is a reason to show.
@@ -91,12 +91,12 @@ impl Tally {
         self.reasons.truncate(NAMED_MAX);
     }
 
-    /// Whether anything is not as it was before.
+    /// Whether any object was created, replaced or refused, or differs from the existing one.
     pub fn is_changed(&self) -> bool {
         self.new + self.replaced + self.different + self.refused > 0
     }
 
-    /// What became of them.
+    /// The count and label of each outcome.
     pub fn counts(&self) -> [(u64, &'static str); 7] {
         [
             (self.new, "new"),
@@ -109,7 +109,7 @@ impl Tally {
         ]
     }
 
-    /// The same without those of which there are none.
+    /// The non-zero counts as text.
     pub fn text(&self) -> String {
         let counts = self.counts();
         let counts = counts.iter().filter(|(count, _)| *count > 0);
@@ -119,7 +119,7 @@ impl Tally {
         counts.join(", ")
     }
 
-    /// Adds what became of others of the same kind.
+    /// Adds the counts of another batch of the same kind.
     pub fn merge(&mut self, other: Self) {
         self.new += other.new;
         self.same += other.same;
@@ -146,13 +146,13 @@ impl Done {
         }
     }
 
-    /// For the audit log.
+    /// One line per kind, for the audit log.
     pub fn lines(&self) -> Vec<String> {
         let line = |(kind, tally): (&String, &Tally)| format!("{kind} = {}", tally.text());
         self.kinds.iter().map(line).collect()
     }
 
-    /// Adds what became of later lines.
+    /// Adds the result of a later request.
     pub fn merge(&mut self, other: Self) {
         for (kind, tally) in other.kinds {
             self.kinds.entry(kind).or_default().merge(tally);
@@ -162,7 +162,7 @@ impl Done {
     }
 }
 
-/// For people.
+/// The human-readable report.
 impl fmt::Display for Done {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let width = self.kinds.keys().map(String::len).max().unwrap_or(0);
@@ -182,7 +182,7 @@ impl fmt::Display for Done {
 }
 
 impl Line {
-    /// What a report calls things of this kind.
+    /// The report key for this kind of object.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Begin(_) => "begin",
@@ -207,9 +207,9 @@ impl Line {
         }
     }
 
-    /// About how many bytes it has.
+    /// The approximate size in bytes.
     pub fn size(&self) -> usize {
-        /// What all the rest of a thing has, or each member of a list.
+        /// Estimated bytes for the other fields of an object, and for each element of a list.
         const REST: usize = 256;
         const MEMBER: usize = 48;
         REST + match self {

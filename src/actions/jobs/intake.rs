@@ -1,4 +1,4 @@
-//! Takes in the lines of a job, and starts it once all are in the log.
+//! Receives the lines of a job, and starts it once all of them are in the Raft log.
 
 use std::time::Duration;
 
@@ -11,25 +11,26 @@ use crate::state::jobs::{
 };
 use crate::state::{Command, Refusal, Reply};
 
-/// How many lines one entry carries out, and about how many bytes they have.
+/// The maximum number of lines in a chunk, and their approximate maximum size in bytes. One log
+/// entry executes one chunk.
 const TOGETHER: usize = 64;
 const TOGETHER_BYTES: usize = 256 << 10;
-/// How many bytes one entry brings.
+/// The number of buffered bytes at which chunks are written to the log.
 const SENT: usize = 1 << 20;
-/// How many pieces one entry brings.
+/// The maximum number of chunks that one log entry adds.
 const PIECES_SENT: usize = 1024;
 /// How many uploads one `Idempotency-Key` can begin.
 const ATTEMPTS_MAX: usize = 100;
 
-/// A job that is coming.
+/// A job that is being uploaded.
 pub struct Intake<'s> {
     service: &'s Service,
     caller: &'s Caller,
     job: u64,
-    /// How many lines the log has.
+    /// The number of lines written to the log.
     sent: u64,
-    /// How many of those that come are in the log already. A client that lost its connection hands
-    /// in the same again.
+    /// The number of leading lines that an earlier attempt stored. A client that lost its
+    /// connection submits them again.
     known: u64,
     lines: Vec<Line>,
     size: usize,
@@ -42,10 +43,10 @@ pub struct Intake<'s> {
 }
 
 impl<'s> Intake<'s> {
-    /// Begins a job, or goes on with the one that has the key of the same request.
+    /// Creates a job, or resumes the one with the same idempotency key.
     ///
     /// # Errors
-    /// Too many jobs are under way, or the cluster cannot answer.
+    /// Too many jobs are in progress, or the cluster is unavailable.
     pub async fn begin(
         service: &'s Service,
         caller: &'s Caller,
@@ -142,20 +143,20 @@ impl<'s> Intake<'s> {
         self.job
     }
 
-    /// Whether the whole job is there already.
+    /// Whether an earlier attempt uploaded the whole job.
     pub fn is_started(&self) -> bool {
         self.is_started
     }
 
-    /// How many of the lines need not be handed in again.
+    /// The number of leading lines that are already stored.
     pub fn known(&self) -> u64 {
         self.known
     }
 
-    /// Adds the next line, which had about so many bytes.
+    /// Adds the next line. `size` is its approximate size in bytes.
     ///
     /// # Errors
-    /// The job is too large, or the cluster cannot answer.
+    /// The job is too large, or the cluster is unavailable.
     pub async fn add(&mut self, line: Line, size: usize) -> Result<(), ServiceError> {
         self.lines.push(line);
         self.size += size;
@@ -222,10 +223,10 @@ impl<'s> Intake<'s> {
         Ok(())
     }
 
-    /// All lines are there: the job starts.
+    /// Writes the remaining lines and starts the job.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn finish(&mut self) -> Result<(), ServiceError> {
         self.close_piece()?;
         self.send().await?;
@@ -236,7 +237,7 @@ impl<'s> Intake<'s> {
     /// call, or `None` when the job is over.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn run_next_piece(&mut self) -> Result<Option<Duration>, ServiceError> {
         let state = self.service.read_for(self.caller).await?;
         if state
@@ -254,7 +255,7 @@ impl<'s> Intake<'s> {
         Ok(Some(Duration::ZERO))
     }
 
-    /// The job cannot be handed in: nothing of it is carried out.
+    /// Aborts the upload. None of the job's lines is executed.
     pub async fn give_up(self) {
         let Ok(state) = self.service.read_for(self.caller).await else {
             return;
@@ -265,6 +266,6 @@ impl<'s> Intake<'s> {
             return;
         }
         let forget = Command::Jobs(Change::Forget(self.job));
-        let _ = self.service.act_unnoted(self.caller, forget).await; // the leader forgets it later
+        let _ = self.service.act_unnoted(self.caller, forget).await; // on failure, the leader removes it later
     }
 }

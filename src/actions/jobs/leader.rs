@@ -1,4 +1,5 @@
-//! What the leader does for jobs. It only says when to go on, so another one can do it at any time.
+//! The leader's job runner. It only proposes when each job advances, so a new leader can take over
+//! at any time.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,11 +12,11 @@ use crate::base::worker::{Next, RunResult, Task, Worker};
 use crate::state::Command;
 use crate::state::jobs::{Command as Change, Job, Phase};
 
-/// How often a node looks for jobs while there are none.
+/// How often the leader checks for jobs while idle.
 const ROUND: Duration = Duration::from_millis(200);
-/// How long results are kept.
+/// How long the results of a finished job are kept.
 const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
-/// After that no more lines of a job are expected.
+/// An incomplete upload is discarded after this long without new lines.
 const SILENCE: Duration = Duration::from_secs(300);
 
 pub fn start_runner(service: &Arc<Service>) {
@@ -42,7 +43,8 @@ impl Task for JobRunner {
 }
 
 impl Service {
-    /// Carries out the next piece of each job that is within its rate limit. The answer is whether there was any.
+    /// Executes the next chunk of each job that is within its rate limit, and removes expired jobs.
+    /// Returns whether there was any work.
     async fn go_on(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
         let (now, state) = (Timestamp::now(), self.local());
         pacers.retain(|number, _| state.jobs.get(*number).is_some_and(|job| !job.is_over()));

@@ -1,4 +1,5 @@
-//! Jobs: many requests that are handed in at once. The leader has them carried out.
+//! Jobs: batches of requests that are submitted together and executed in the background by the
+//! leader.
 
 mod intake;
 mod leader;
@@ -16,17 +17,18 @@ pub use leader::start_runner;
 pub use retry::UploadDigest;
 pub use simulation::Simulation;
 
-/// Whether somebody may see a job. Who can do everything sees all of them.
+/// Whether the caller may see a job. Full administrators see all jobs, other callers only their
+/// own.
 pub fn is_seen(job: &Job, caller: &Caller) -> bool {
     let sees_all = caller.api_key.is_none() && caller.assistant.is_none();
     sees_all || job.by == caller.name
 }
 
 impl Service {
-    /// Stops a job. What is left of it is not carried out. One that is over is forgotten.
+    /// Stops a job, leaving its remaining lines unexecuted. A finished job is removed instead.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::JobNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::JobNotFound`], or the cluster is unavailable.
     pub async fn stop_job(&self, caller: &Caller, job: u64) -> Result<(), ServiceError> {
         let state = self.read_for(caller).await?;
         let is_over = state.jobs.get(job).is_some_and(|job| job.is_over());

@@ -5,11 +5,11 @@ use std::time::Duration;
 use crate::actions::{Caller, Service};
 use crate::state::{Authority, State};
 
-/// A piece holds at most this fraction of a key's requests per window.
+/// A chunk holds at most this fraction of a key's requests per window.
 const PIECES_PER_WINDOW: u32 = 32;
 
-/// The most lines in one piece of this caller's job. A piece runs only when all of its lines are
-/// charged, so a key with a low rate gets small pieces.
+/// The maximum number of lines in one chunk of this caller's job. A chunk runs only when all of its
+/// lines are charged, so a key with a low rate gets small chunks.
 pub(super) fn piece_lines(caller: &Caller, max: usize) -> usize {
     let rate = caller.api_key.as_ref().and_then(|(_, key)| key.rights.rate);
     let lines = rate.and_then(|rate| usize::try_from(rate.requests / PIECES_PER_WINDOW).ok());
@@ -23,7 +23,7 @@ pub(super) struct Pacer {
 }
 
 impl Pacer {
-    /// Charges the lines of the job's next piece. Returns how long to wait if the limit is reached.
+    /// Charges the lines of the job's next chunk. Returns how long to wait if the limit is reached.
     pub async fn charge(&mut self, service: &Service, state: &State, job: u64) -> Option<Duration> {
         let (lines, job) = (state.jobs.waiting(job).next()?.count, state.jobs.get(job)?);
         let Authority::Key(name) = &job.authority else {

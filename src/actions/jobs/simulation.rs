@@ -18,7 +18,7 @@ impl<'s> Simulation<'s> {
     /// Starts after the lines that an interrupted upload of the job has already stored.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn start(
         service: &'s Service,
         caller: &Caller,

@@ -23,7 +23,7 @@ const CONCURRENT_BUILDS: usize = 2;
 pub struct SortedListId {
     snapshot: u64,
     request: String,
-    /// Callers see different rows and fields, and their rights can change between two pages.
+    /// Callers see different rows and fields, and their permissions can change between two pages.
     caller: (String, Authority, Option<Rights>),
 }
 

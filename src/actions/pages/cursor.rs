@@ -167,7 +167,7 @@ impl Service {
     }
 
     /// Pins a snapshot on every node, for a list with more than one page. It is `newest` or a later
-    /// state. `None` if the log does not answer.
+    /// state. `None` if the Raft log is unavailable.
     pub async fn pin_snapshot(&self, newest: &State) -> Option<Arc<State>> {
         let cluster = &self.parts.cluster;
         match cluster.recent_moment(newest.index) {

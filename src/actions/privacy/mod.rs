@@ -56,8 +56,8 @@ impl Service {
     /// Changes a privacy list, or which one applies, on behalf of a session.
     ///
     /// # Errors
-    /// The list does not exist, applies to another session or exceeds a limit; or the cluster cannot
-    /// answer.
+    /// The list does not exist, applies to another session or exceeds a limit, or the cluster is
+    /// unavailable.
     pub async fn change_privacy(
         &self,
         jid: Jid,
@@ -72,19 +72,19 @@ impl Service {
         self.act_alone(Command::Blocks(change)).await.map(drop)
     }
 
-    /// Adds addresses to the block list of a user. It is no business of the audit log.
+    /// Adds JIDs to a user's blocklist. The change is not audited.
     ///
     /// # Errors
-    /// The list is full, or the account is gone; or the cluster cannot answer.
+    /// The list is full, the account no longer exists, or the cluster is unavailable.
     pub async fn block(&self, username: Localpart, jids: Vec<Jid>) -> Result<(), ServiceError> {
         let block = Blocks::Block { username, jids };
         self.act_alone(Command::Blocks(block)).await.map(drop)
     }
 
-    /// Removes addresses from the block list of a user; all of them if none is named.
+    /// Removes JIDs from a user's blocklist. An empty `jids` clears the list.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn unblock(&self, username: Localpart, jids: Vec<Jid>) -> Result<(), ServiceError> {
         let unblock = match jids.is_empty() {
             true => Blocks::UnblockAll(username),

@@ -71,7 +71,8 @@ properties! {
 
     /// The JIDs of the administrators; if empty, the account admin is the only one.
     ADMINS: List = stored::ADMINS, List::new("", checks::user_jid), listed;
-    // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants rights.
+    // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants
+    // permissions.
     /// A group whose members are administrators. It takes effect only once it is set.
     ADMIN_GROUP: Text = stored::ADMIN_GROUP, Text::new("openfire-administrators"), listed;
     /// Whether the REST API is enabled.
@@ -108,7 +109,7 @@ properties! {
     /// The SCRAM iteration count for new passwords.
     SCRAM_ITERATIONS: Integer<u32> = "sasl.scram-sha-1.iteration-count", Integer::new(DEFAULT_ITERATIONS, ITERATIONS), listed;
     /// When to offer SCRAM-SHA-256 to clients that do not name their account: always, or auto (once
-    /// every account has keys for it).
+    /// every account has credentials for it).
     SCRAM_SHA_256_ALWAYS: Choice<bool> = "sasl.scram-sha-256", Choice {
         options: &[("auto", false), ("always", true)],
         default: false,

@@ -15,7 +15,7 @@ pub fn attribute(text: &str) -> Result<(), &'static str> {
     is_valid.then_some(()).ok_or("an LDAP attribute name")
 }
 
-/// One or more filters. They are combined with a filter on the name, for which `{0}` stands.
+/// One or more filters. They are combined with a filter on the name, whose placeholder is `{0}`.
 pub fn filter(text: &str) -> Result<(), &'static str> {
     let combined = format!("(&(cn=x){})", filter_text(text).replace("{0}", "x"));
     let expected = "an LDAP filter, such as (objectClass=person)";
@@ -34,7 +34,7 @@ pub fn filter_text(text: &str) -> String {
     without_wrapping(text).replace("&amp;", "&")
 }
 
-/// Openfire stores the mapping as it stood in its configuration file.
+/// Removes the CDATA wrapper that Openfire keeps from its configuration file.
 pub fn without_wrapping(text: &str) -> &str {
     let inner = text.strip_prefix("<![CDATA[");
     inner

@@ -23,12 +23,13 @@ pub use values::{
     MASK, awaiting_restart, exists, is_listed, is_masked, keys, lists, shown, shown_as_stored,
 };
 
-/// Whether a list of JIDs has this one.
+/// Whether a comma-separated list contains this JID.
 fn names(list: &str, jid: &BareJid) -> bool {
     list.split(',').any(|one| one.trim() == jid.as_str())
 }
 
-/// The properties of a new cluster. The domain is the last one: once it is stored, all are.
+/// The initial properties of a new cluster. The domain comes last, so its presence shows that all
+/// are stored.
 pub fn seeds(domain: &Domain, secret: &str, cluster_key: &str) -> Vec<(String, String)> {
     let pairs = [
         (API_ENABLED.key, "true"),
@@ -41,7 +42,7 @@ pub fn seeds(domain: &Domain, secret: &str, cluster_key: &str) -> Vec<(String, S
 }
 
 impl Service {
-    /// How many rounds the hashes of new passwords have.
+    /// The SCRAM iteration count for new passwords.
     pub fn scram_iterations(&self) -> u32 {
         SCRAM_ITERATIONS.get(&self.local())
     }
@@ -49,7 +50,7 @@ impl Service {
     /// Creates a property, or replaces its value.
     ///
     /// # Errors
-    /// [`Invalid`], [`Refusal::TooManyProperties`], or the cluster cannot answer.
+    /// [`Invalid`], [`Refusal::TooManyProperties`], or the cluster is unavailable.
     pub async fn set_property(
         &self,
         caller: &Caller,
@@ -95,7 +96,7 @@ impl Service {
     /// Deletes a property and everything below it. If `lenient`, it may be missing.
     ///
     /// # Errors
-    /// [`Refusal::PropertyNotFound`], [`Invalid::ReadOnlyDomain`], or the cluster cannot answer.
+    /// [`Refusal::PropertyNotFound`], [`Invalid::ReadOnlyDomain`], or the cluster is unavailable.
     pub async fn delete_property(
         &self,
         caller: &Caller,
@@ -135,8 +136,8 @@ impl Service {
         Ok(value)
     }
 
-    /// Until there is a list, the account `admin` is the only administrator. Whoever names a second
-    /// one means just that.
+    /// While no list of administrators is stored, `admin` is the only one. Setting the first list
+    /// is meant to add administrators, so `admin` is kept in it.
     fn with_implied(&self, key: &str, value: String) -> String {
         if key != ADMINS.key || value.trim().is_empty() {
             return value;

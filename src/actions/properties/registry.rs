@@ -29,7 +29,7 @@ const LISTS: &[&str] = &[
     "sasl.approvedRealms",
     "xmpp.gateway.domains",
 ];
-/// Properties with a number but without a default that shows it.
+/// Numeric properties whose type cannot be inferred from a default.
 const NUMBERS: &[&str] = &["update.lastCheck"];
 
 /// The type of a value.
@@ -42,10 +42,10 @@ pub enum Kind {
     Text,
 }
 
-/// A property that is known.
+/// A known property.
 pub struct Registered {
     pub default: Option<String>,
-    /// What it does, for people.
+    /// A human-readable description.
     pub meaning: &'static str,
     pub kind: Kind,
     /// Whether a change takes effect without a restart.
@@ -56,7 +56,7 @@ pub struct Registered {
     declared: Option<&'static dyn AnyProperty>,
 }
 
-/// All properties that are known, by key.
+/// All known properties, by key.
 pub static REGISTRY: LazyLock<BTreeMap<&'static str, Registered>> = LazyLock::new(|| {
     let rows = TABLE.lines().skip(1).filter_map(row);
     rows.chain(catalog::ALL.iter().copied().map(declared))

@@ -21,7 +21,7 @@ fn check(property: &dyn AnyProperty, value: &str) -> Result<(), Invalid> {
     property.validate(value).map_err(invalid)
 }
 
-/// The stored values that a write would be refused for, by key.
+/// The stored values that would fail validation, by key.
 pub fn invalid_values(state: &State) -> impl Iterator<Item = (&'static str, Invalid)> {
     ALL.iter().filter_map(move |property| {
         let stored = state.properties.value(property.key())?;

@@ -1,4 +1,5 @@
-//! The values of properties: those that are in effect, and those that are shown.
+//! Reads property values: the effective value, and the form shown to API clients, with secrets
+//! masked.
 
 use std::borrow::Cow;
 
@@ -49,10 +50,11 @@ pub fn is_listed(key: &str) -> bool {
         .is_some_and(|registered| registered.listed)
 }
 
-/// Whether the value is a secret that nobody can read.
+/// Whether the value is a secret that must be masked.
 pub fn is_masked(state: &State, key: &str) -> bool {
     let kind = REGISTRY.get(key).map(|registered| registered.kind);
-    // Such as whether users can change their passwords.
+    // Flags and numbers are never secret, even if the key looks like it, as `register.password`
+    // does.
     if matches!(kind, Some(Kind::Bool | Kind::Number)) {
         return false;
     }
@@ -80,12 +82,12 @@ pub fn keys(state: &State) -> Vec<Cow<'static, str>> {
     keys
 }
 
-/// The value that is in effect, for a client.
+/// The effective value, as shown to an API client.
 pub fn shown(state: &State, key: &str, mask: bool) -> Option<String> {
     text(state, key).map(|value| masked(state, key, value, mask))
 }
 
-/// The value exactly as it is stored, or else the default, for a client.
+/// The value exactly as it is stored, or else the default, as shown to an API client.
 pub fn shown_as_stored(state: &State, key: &str, mask: bool) -> Option<String> {
     let Some(stored) = state.properties.value(key) else {
         return shown(state, key, mask);
@@ -100,8 +102,8 @@ fn masked(state: &State, key: &str, value: String, mask: bool) -> String {
     value
 }
 
-/// A property whose new value counts only after a restart. `then` is the state when the node
-/// started.
+/// A changed property that takes effect only after a restart. `then` is the state at the node's
+/// start.
 pub fn awaiting_restart(then: &State, now: &State) -> Option<&'static str> {
     let waits = |key: &str| text(then, key) != text(now, key);
     REGISTRY

@@ -1,4 +1,4 @@
-//! Who may see a node, and who may make one.
+//! PubSub access control: who may read a node, and who may create one.
 
 use super::is_on;
 use crate::actions::credentials::is_admin;
@@ -12,35 +12,35 @@ use crate::state::pubsub::config::AVATAR_DATA;
 use crate::state::pubsub::{AccessModel, Address, Affiliation, Fault, Host, Node};
 use crate::state::{State, pubsub};
 
-/// Whether clients are offered nodes of accounts.
+/// Whether PEP is offered to clients.
 pub fn has_accounts(state: &State) -> bool {
     is_on(state) && PEP_ENABLED.get(state)
 }
 
-/// The address of the service, if clients are offered one. A chat service may have had the name
-/// before.
+/// The JID of the PubSub service, or `None` if it is not offered. An existing chat service with the
+/// same name takes precedence.
 pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
     let jid = pubsub::service(domain).filter(|_| is_on(state) && PUBSUB_ENABLED.get(state));
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
 
-/// Whether somebody may make nodes at the service.
+/// Whether a user may create nodes at the service.
 pub fn may_create(state: &State, who: &BareJid) -> bool {
     PUBSUB_ANYONE_CREATES.get(state)
         || lists(state, &PUBSUB_CREATORS, who)
         || is_administrator(state, who)
 }
 
-/// Whether somebody may do with the nodes of the service what their owners may.
+/// Whether a user has owner privileges on all nodes of the service.
 pub fn is_administrator(state: &State, who: &BareJid) -> bool {
     is_admin(state, who) || lists(state, &PUBSUB_SYSADMINS, who)
 }
 
-/// Whether somebody may subscribe to a node and read it. Whoever is blocked by an account sees
-/// nothing of it.
+/// Checks that an entity may subscribe to a node and read it. PEP nodes appear not to exist to
+/// entities that their owner has blocked.
 ///
 /// # Errors
-/// Why not.
+/// The reason why access is denied.
 pub fn admit(
     state: &State,
     domain: &Domain,
@@ -60,8 +60,8 @@ pub fn admit(
     })
 }
 
-/// Whether somebody is to an owner what the access model of the node asks: who may see the presence,
-/// or is in one of the groups.
+/// Whether an entity satisfies the node's `presence` or `roster` access model: it is subscribed to
+/// an owner's presence, or is in one of the allowed roster groups.
 pub fn is_close(
     state: &State,
     domain: &Domain,
@@ -94,7 +94,7 @@ fn is_in_group(state: &State, owner: &BareJid, who: &BareJid, groups: &[Box<str>
     all.any(|name: &str| groups.iter().any(|group| **group == *name))
 }
 
-/// Whether somebody may see the picture of a user.
+/// Whether an entity may see a user's avatar.
 pub fn shows_avatar(domain: &Domain, state: &State, user: &Localpart, who: &BareJid) -> bool {
     let address = Address::of_account(user, AVATAR_DATA);
     let node = state.pubsub.get(&address);

@@ -1,5 +1,5 @@
-//! Pictures of users: one store (XEP-0084), and the photos of vCards as a view of it (XEP-0153,
-//! XEP-0398).
+//! User avatars. They are stored once, in PEP (XEP-0084), and the vCard photo is a view of them
+//! (XEP-0153, XEP-0398).
 
 use std::sync::Arc;
 
@@ -15,13 +15,13 @@ use crate::state::pubsub::{
 use crate::state::vcards::{Command as Vcard, SplitVcard};
 use crate::state::{Command, State};
 
-/// The id of the item that says that a user shows no picture.
+/// The id of the metadata item that announces that a user has no avatar.
 const NO_AVATAR: &str = "none";
-/// What a picture has around it as an item, in bytes.
+/// The bytes that the item's XML adds to the image data.
 const AROUND: usize = 100;
 
 impl Service {
-    /// The picture that a user shows, if there is one.
+    /// A user's current avatar, if any.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
@@ -38,7 +38,7 @@ impl Service {
         let both: Vec<_> = [item].into_iter().chain(shown).cloned().collect();
         let both = self.published(both).await?;
         let [(_, data), (_, metadata)] = &both[..] else {
-            return Ok(None); // it was removed just now
+            return Ok(None); // removed concurrently
         };
         let info = Element::parse(metadata);
         let info = info.iter().flat_map(|root| &root.children);
@@ -50,8 +50,8 @@ impl Service {
         }))
     }
 
-    /// The vCard of a user with the photo, if he has published anything of himself. Who may not see
-    /// the picture gets the vCard without.
+    /// A user's vCard, or `None` if they have published neither a vCard nor an avatar. The avatar
+    /// is included as its photo if `shows_photo` is set.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
@@ -90,11 +90,11 @@ impl Service {
         Ok(photo::put(None, photo.as_ref()))
     }
 
-    /// Replaces the vCard of an account; `None` deletes it. The photo in it is published, or no
-    /// picture is shown any more.
+    /// Replaces the vCard of an account; `None` deletes it. Its photo is published as the avatar.
+    /// Without a photo, the avatar is removed.
     ///
     /// # Errors
-    /// [`crate::state::Refusal::UserNotFound`], or the cluster cannot answer.
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
     pub(in crate::actions) async fn replace_vcard(
         &self,
         caller: &Caller,
@@ -109,7 +109,7 @@ impl Service {
         let text = AuditText::with(format!("edited user {username}"), details);
         let state = self.read_for(caller).await?;
         let command = match vcard {
-            // It is no error that there is nothing to delete.
+            // Deleting the vCard of a missing user is not an error.
             None if state.users.get(&username).is_none() => Vcard::Delete(username),
             vcard if is_on(&state) => {
                 let item = self.stored_vcard4(&state, &username).await?;
@@ -142,10 +142,11 @@ impl Service {
         vcard.len().saturating_sub(base64_len)
     }
 
-    /// Takes a picture from the user who shows it, as an administrator. The rest of the vCard stays.
+    /// Removes a user's avatar, as an administrator. The rest of the vCard is kept.
     ///
     /// # Errors
-    /// [`Refusal::UserNotFound`](crate::state::Refusal::UserNotFound), or the cluster cannot answer.
+    /// [`Refusal::UserNotFound`](crate::state::Refusal::UserNotFound), or the cluster is
+    /// unavailable.
     pub async fn remove_avatar(
         &self,
         caller: &Caller,
@@ -154,14 +155,14 @@ impl Service {
         let text = AuditText::with(format!("edited user {username}"), "removed the picture");
         let state = self.read_for(caller).await?;
         let vcard = state.vcards.get(&username);
-        // One of format 1 may still be in it.
+        // A vCard stored in format 1 may still contain the photo.
         let vcard = vcard.map(|text| photo::take(text).map_or(text.to_string(), |(rest, _)| rest));
         let split = self.split_vcard(&state, username, vcard);
         let command = Vcard::Split(keeping_text(&state, split));
         self.act(caller, text, Command::Vcards(command)).await
     }
 
-    /// What becomes of a vCard: its photo is published.
+    /// Splits a vCard into the part to store and the photo to publish as the avatar.
     pub(in crate::actions) fn split_vcard(
         &self,
         state: &State,
@@ -173,9 +174,9 @@ impl Service {
         SplitVcard { username, vcard }
     }
 
-    /// The same for a vCard of the company's directory, and the SHA-1 of the photo in it. That takes
-    /// the place of whatever the user shows. Without one he goes on with his own picture, but not
-    /// with the one that the directory had before.
+    /// Splits a vCard from the LDAP directory, and returns the SHA-1 of its photo. That photo
+    /// replaces the user's avatar. Without a photo, an avatar that the user chose is kept, and one
+    /// that came from the directory is removed.
     pub(in crate::actions) fn split_vcard_of_directory(
         &self,
         state: &State,
@@ -200,8 +201,8 @@ impl Service {
         (split, photo)
     }
 
-    /// Publishes the photo that a user has stored in the time of format 1, unless he has published a
-    /// newer picture.
+    /// Publishes a vCard photo stored in format 1 as the avatar, unless the user has published a
+    /// newer one.
     pub(super) async fn move_photo(
         &self,
         state: &State,
@@ -223,7 +224,7 @@ impl Service {
     }
 }
 
-/// Takes the photo out of a vCard, unless it is too large to be published.
+/// Extracts the photo from a vCard, unless it is too large to be published.
 fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits) -> Split {
     let most = usize::try_from(limits.payload).unwrap_or(usize::MAX);
     // The current avatar is not published again. It can exceed the limit if it was imported.
@@ -251,8 +252,9 @@ fn split(state: &State, user: &Localpart, vcard: Option<String>, limits: Limits)
     }
 }
 
-/// Who has his vCard from the company's directory can still choose the photo, if that has none.
-/// Clients write the rest in their own way, so it stays as it is here.
+/// A user whose vCard comes from the LDAP directory can still set a photo if the directory has
+/// none. Clients serialize the other fields differently, so the stored text is kept if their values
+/// are equal.
 fn keeping_text(state: &State, mut new: SplitVcard) -> SplitVcard {
     let entry = state.users.get(&new.username);
     let entry = entry.and_then(|user| user.entry.as_ref());
@@ -267,7 +269,7 @@ fn keeping_text(state: &State, mut new: SplitVcard) -> SplitVcard {
     new
 }
 
-/// What has to be published so that a user shows this picture, or none.
+/// The PEP changes that set this avatar, or remove the current one.
 fn avatar_changes(state: &State, user: &Localpart, photo: Option<&Photo>) -> Vec<Change> {
     let of = |name| state.pubsub.get(&Address::of_account(user, name));
     let (data, metadata) = (of(AVATAR_DATA), of(AVATAR_METADATA));

@@ -1,4 +1,4 @@
-//! Bookmarks of rooms: each is an item (XEP-0402), and older clients see them as one list
+//! Converts room bookmarks between PEP items (XEP-0402) and the single list that legacy clients use
 //! (XEP-0048).
 
 use std::collections::BTreeSet;
@@ -6,25 +6,26 @@ use std::collections::BTreeSet;
 use crate::base::document::{Element, write_attribute};
 use crate::base::jid::BareJid;
 
-/// The list of older clients, and its namespace.
+/// The root element of the legacy list, and its namespace.
 const LIST: &str = "storage";
 const OLD: &str = "storage:bookmarks";
 const NEW: &str = crate::state::pubsub::config::BOOKMARKS;
-/// What other programs have added.
+/// The element that holds extension data added by clients.
 const EXTENSIONS: &str = "extensions";
 
 /// A room, and its bookmark as the payload of an item.
 pub type Bookmark = (BareJid, String);
 
-/// A list taken apart.
+/// A legacy list, split into room bookmarks and the rest.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct List {
     pub rooms: Vec<Bookmark>,
-    /// The list without them, if anything is left: addresses of web pages, and what cannot be read.
+    /// The list without the rooms, if anything is left: URL bookmarks and entries that cannot be
+    /// parsed.
     pub rest: Option<String>,
 }
 
-/// Whether an element of private storage is the list.
+/// Whether an element of private storage is the legacy bookmark list.
 pub fn is_list(element: &str) -> bool {
     Element::parse(element).is_some_and(|root| root.name == LIST && root.namespace == OLD)
 }
@@ -34,7 +35,7 @@ pub fn is_node(name: &str) -> bool {
     name == NEW
 }
 
-/// Takes the rooms out of the list of an older client.
+/// Extracts the room bookmarks from a legacy list.
 pub fn take(list: &str) -> List {
     let Some(root) = Element::parse(list).filter(|root| root.name == LIST) else {
         let rest = Some(list.to_owned());
@@ -48,7 +49,7 @@ pub fn take(list: &str) -> List {
     for child in root.children.iter().rev() {
         if let Some(room) = bookmark(child, list) {
             rest.replace_range(child.whole.clone(), "");
-            // If a room comes twice, the last one counts.
+            // If a room is listed twice, the last entry wins.
             if seen.insert(room.0.clone()) {
                 rooms.push(room);
             }
@@ -60,7 +61,7 @@ pub fn take(list: &str) -> List {
     List { rooms, rest }
 }
 
-/// A room of a list as an item.
+/// Converts a `<conference/>` of a legacy list to an item payload.
 fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
     let is_room = room.name == "conference" && room.namespace == OLD;
     let jid = BareJid::parse(room.attribute("jid").filter(|_| is_room)?).ok()?;
@@ -80,7 +81,7 @@ fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
         payload.push_str(&format!("<{EXTENSIONS}>{extensions}</{EXTENSIONS}>"));
     }
     payload.push_str("</conference>");
-    // A prefix may have been declared further out.
+    // Parsing fails if a namespace prefix was declared on an ancestor.
     Element::parse(&payload)?;
     Some((jid, payload))
 }
@@ -109,7 +110,7 @@ fn write_known(out: &mut String, room: &Element, text: &str) {
     }
 }
 
-/// An item as a room of a list. `None` if it is no bookmark.
+/// Converts an item to a `<conference/>` of a legacy list. `None` if the item is not a bookmark.
 pub fn old_form(room: &str, payload: &str) -> Option<String> {
     let bookmark = Element::parse(payload)?;
     let mut text = String::from("<conference");
@@ -127,7 +128,7 @@ pub fn old_form(room: &str, payload: &str) -> Option<String> {
     (bookmark.name == "conference" && bookmark.namespace == NEW && is_whole).then_some(text)
 }
 
-/// The list as older clients see it: what they have stored, and all rooms.
+/// Builds the legacy list from the stored remainder and all room bookmarks.
 pub fn put(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> String {
     let stored = rest.and_then(|rest| Some((rest, Element::parse(rest)?)));
     let stored = stored.as_ref().map(|(rest, root)| root.content(rest));
@@ -137,7 +138,8 @@ pub fn put(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> Strin
     list
 }
 
-/// A bookmark that an older client has changed. It knows nothing of extensions, so they stay.
+/// Merges a bookmark changed by a legacy client with the stored one. Legacy clients are unaware of
+/// extensions, so the stored extensions are kept.
 pub fn merge(new: String, old: &str) -> String {
     let has_extensions = |text| {
         Some(

@@ -1,5 +1,5 @@
-//! Bookmarks of rooms: one store (XEP-0402), and the list that older clients keep in private storage
-//! or in an item of its own (XEP-0048, XEP-0049).
+//! Room bookmarks. They are stored once, in PEP (XEP-0402), and the list that legacy clients keep
+//! in private storage or in a single item is a view of them (XEP-0048, XEP-0049).
 
 use std::collections::BTreeSet;
 
@@ -14,24 +14,24 @@ use crate::state::{Command, Refusal, State};
 /// Namespace and name of the list in private storage.
 pub const BOOKMARK_LIST: &str = "storage:bookmarks storage";
 
-/// What a client knows of a list that it changes.
+/// What a legacy client has seen of the list that it is changing.
 #[derive(Clone, Copy, Debug)]
 pub struct Reader {
     /// The serial of its session.
     pub session: u64,
-    /// The newest payload when it last read the list, if it has.
+    /// The number of the newest payload when the client last read the list, if it has read it.
     pub seen: Option<u64>,
 }
 
 impl Reader {
-    /// Whether the client knows an item as it is.
+    /// Whether the client has seen the current version of an item.
     fn knows(&self, item: &Item) -> bool {
         item.session == self.session || self.seen.is_some_and(|seen| item.number <= seen)
     }
 }
 
 impl Service {
-    /// The list of a user's bookmarks as older clients see it.
+    /// A user's bookmarks as a legacy list.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
@@ -58,11 +58,11 @@ impl Service {
         self.published(items.unwrap_or_default()).await
     }
 
-    /// Takes the list of a user's bookmarks from an older client. What others have changed since the
-    /// client has read it stays as it is.
+    /// Stores the bookmark list of a legacy client. Changes that other clients made since it read
+    /// the list are kept.
     ///
     /// # Errors
-    /// There are too many; or the cluster cannot answer.
+    /// There are too many bookmarks, or the cluster is unavailable.
     pub async fn set_bookmark_list(
         &self,
         user: &Localpart,
@@ -111,8 +111,8 @@ impl Service {
         self.act_alone(Command::Private(command)).await.map(drop)
     }
 
-    /// What becomes of a list that an older client or another server has stored: its rooms are items.
-    /// Those that there are already are newer.
+    /// Splits a list stored by a legacy client or another server, turning its rooms into items.
+    /// Existing items are newer and are kept.
     pub(in crate::actions) fn split_bookmarks(
         &self,
         state: &State,
@@ -134,7 +134,7 @@ impl Service {
         split(user, old.rest, revision)
     }
 
-    /// Makes items of the bookmarks that a user has stored in the time of format 1.
+    /// Migrates the bookmarks that a user stored in format 1 to PEP items.
     pub(super) async fn move_bookmarks(
         &self,
         state: &State,
@@ -153,7 +153,7 @@ impl Service {
     }
 }
 
-/// The list without its rooms, which are items.
+/// Pairs the rest of the list with the revision that stores its rooms as items.
 fn split(user: &Localpart, rest: Option<String>, revision: Revision) -> SplitElement {
     SplitElement {
         username: user.clone(),

@@ -1,4 +1,4 @@
-//! How much can be published. Each limit is a system property.
+//! PubSub and PEP limits. Each limit is a system property.
 
 use crate::actions::Service;
 use crate::actions::properties::catalog;
@@ -6,7 +6,7 @@ use crate::state::State;
 use crate::state::pubsub::{Host, Limits};
 
 impl Service {
-    /// What a host of nodes can have now.
+    /// The current limits for the nodes of a host.
     pub fn pubsub_limits(&self, host: &Host) -> Limits {
         limits(&self.local(), host)
     }

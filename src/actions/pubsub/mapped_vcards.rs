@@ -1,4 +1,4 @@
-//! Puts the vCard of `ldap.vcard-mapping` in place of a user's own, and restores the own one later.
+//! Replaces a user's own vCard with the one from `ldap.vcard-mapping`, and restores it later.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use crate::state::users::{Entry, OwnPhoto, Person};
 
 impl Service {
     /// Fills in what a sync does to the vCard and the avatar of `person`. `mapped` is `None` without a
-    /// mapping. Before format 3 there is no place for the user's own, so they are overwritten.
+    /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
+    /// overwritten.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.

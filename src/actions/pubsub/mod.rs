@@ -1,4 +1,4 @@
-//! Publish-subscribe: reading what was published, and removing it.
+//! PubSub and PEP services: reading published items, and removing items and nodes.
 //!
 //! Nodes and items are in the state: see [`PubSub`](crate::state::pubsub::PubSub). Only payloads are
 //! on disk.
@@ -32,24 +32,24 @@ pub use moving::start_migration;
 pub use photo::Photo;
 pub use room_vcards::{has_vcards, pictures_of};
 
-/// An item and its payload: an element as canonical XML, or nothing.
+/// An item and its payload, which is an element as canonical XML or empty.
 pub type Published = (Arc<Item>, Arc<str>);
 
-/// Whether there is publish-subscribe: all nodes of the cluster have to know it.
+/// Whether PubSub is available, which requires every node of the cluster to support it.
 pub fn is_on(state: &State) -> bool {
     state.nodes.format() >= 2
 }
 
 impl Service {
-    /// Carries out what a user wants of a node. It is no business of the audit log.
+    /// Executes a user's PubSub command. It is not audited.
     ///
     /// # Errors
-    /// A [`Fault`](crate::state::pubsub::Fault) or another refusal; or the cluster cannot answer.
+    /// A [`Fault`](crate::state::pubsub::Fault) or another refusal, or the cluster is unavailable.
     pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
         self.act_alone(Command::PubSub(command)).await
     }
 
-    /// Reads the payloads of items. Those that were removed meanwhile are left out.
+    /// Reads the payloads of items. Items that were removed in the meantime are omitted.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails or a payload is damaged.
@@ -70,7 +70,7 @@ impl Service {
     /// Removes a node with everything in it, as an administrator.
     ///
     /// # Errors
-    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster cannot answer.
+    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster is unavailable.
     pub async fn remove_pubsub_node(
         &self,
         caller: &Caller,
@@ -81,11 +81,11 @@ impl Service {
         self.act(caller, text, Command::PubSub(command)).await
     }
 
-    /// Removes items of a node, as an administrator. Subscribers are told.
+    /// Removes items of a node, as an administrator. Subscribers are notified.
     ///
     /// # Errors
     /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode) or
-    /// [`Fault::NoItem`](crate::state::pubsub::Fault::NoItem), or the cluster cannot answer.
+    /// [`Fault::NoItem`](crate::state::pubsub::Fault::NoItem), or the cluster is unavailable.
     pub async fn remove_pubsub_items(
         &self,
         caller: &Caller,
@@ -113,7 +113,7 @@ impl Service {
     }
 }
 
-/// A change of an item as it is now.
+/// A change to an item, based on the item's current version.
 fn change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String>) -> Change {
     Change {
         node: name.into(),
@@ -123,7 +123,7 @@ fn change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String
     }
 }
 
-/// Reads the payload of an item, unless that is gone. Blocks on the disk.
+/// Reads the payload of an item. Returns `None` if it has been removed. Blocks on disk I/O.
 ///
 /// # Errors
 /// [`ServiceError::Internal`] if the disk fails or the payload is damaged.

@@ -1,7 +1,7 @@
-//! Brings bookmarks and photos of format 1 to their new place, account by account, once the cluster
+//! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
 //! writes format 2.
 //!
-//! Whoever needs them earlier moves them himself: see [`Service::settle`].
+//! An account that needs them earlier is migrated on demand: see [`Service::settle`].
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::state::State;
 
 /// How often the leader checks whether the cluster writes format 2.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// How many accounts are looked up at a time.
+/// The number of accounts looked up at a time.
 const TOGETHER: usize = 100;
 
-/// Starts the worker that moves everything once. A later leader finds nothing left.
+/// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
 pub fn start_migration(service: &Arc<Service>) {
     let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
     service.spawn_worker(worker, |service| async move {
@@ -27,18 +27,17 @@ pub fn start_migration(service: &Arc<Service>) {
         }
         let moved = service.move_all().await?;
         if moved > 0 {
-            tracing::info!(moved, "bookmarks and photos are where newer clients look");
+            tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
         }
         Ok(Next::Done)
     });
 }
 
 impl Service {
-    /// Brings what an account has stored in the time of format 1 to its new place, if that has not
-    /// happened yet.
+    /// Migrates an account's format 1 bookmarks and photo to PEP, unless that is already done.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn settle(&self, user: &Localpart) -> Result<(), ServiceError> {
         let state = self.local();
         if !is_on(&state) {
@@ -49,7 +48,7 @@ impl Service {
             self.move_photo(&state, user).await,
         ] {
             match moved {
-                // The user was faster, or is gone.
+                // The user changed the data in the meantime, or was deleted.
                 Err(ServiceError::Refused(_)) | Ok(()) => {}
                 Err(error) => return Err(error),
             }
@@ -74,7 +73,7 @@ impl Service {
     }
 }
 
-/// The next accounts that may have something of format 1.
+/// The next accounts that may have format 1 data.
 fn candidates(state: &State, after: &str) -> Vec<Localpart> {
     let lists = state.private.all(BOOKMARK_LIST, after);
     let lists = lists.filter(|(_, list)| list.contains("<conference"));

@@ -1,4 +1,4 @@
-//! What XEP-0060 calls affiliations and subscriptions.
+//! The XEP-0060 names of affiliations and subscription states.
 
 use crate::state::pubsub::{Affiliation, Subscription};
 
@@ -21,7 +21,7 @@ pub fn name<T: PartialEq>(all: &[(&'static str, T)], value: &T) -> &'static str 
     found.map_or("none", |(name, _)| name)
 }
 
-/// What has this name, if anything has.
+/// The value with this name, if any.
 pub fn named<T: Copy>(all: &[(&str, T)], name: &str) -> Option<T> {
     let found = all.iter().find(|(known, _)| *known == name);
     found.map(|(_, value)| *value)

@@ -1,5 +1,5 @@
-//! The photo of a vCard (XEP-0054) is a view of the picture that a user publishes (XEP-0084). Here
-//! it is taken out, and put in again where it was.
+//! Extracts the photo from a vCard (XEP-0054) and reinserts it at the same position. The vCard
+//! photo is a view of the user's avatar (XEP-0084).
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -13,13 +13,13 @@ use sha1::{Digest, Sha1};
 use crate::base::document::Element;
 use crate::base::xml::{Place, escaped};
 
-/// Clients leave out the padding at times.
+/// Some clients omit the padding.
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::STANDARD,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-/// How pictures begin, in Base64.
+/// The magic numbers of image formats, in Base64.
 const BEGINNINGS: [(&str, &str); 4] = [
     ("iVBOR", "image/png"),
     ("/9j/", "image/jpeg"),
@@ -27,17 +27,17 @@ const BEGINNINGS: [(&str, &str); 4] = [
     ("UklGR", "image/webp"),
 ];
 
-/// A picture as it travels.
+/// An image as it is encoded in XML.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Photo {
-    /// Such as `image/png`.
+    /// The media type, such as `image/png`.
     pub kind: String,
     /// In Base64, as the client wrote it.
     pub data: String,
 }
 
 impl Photo {
-    /// The picture itself, if there is one.
+    /// The decoded image. `None` if the data is empty or invalid.
     pub fn bytes(&self) -> Option<Vec<u8>> {
         bytes(&self.data)
     }
@@ -50,7 +50,7 @@ fn bytes(data: &str) -> Option<Vec<u8>> {
     bytes.filter(|bytes| !bytes.is_empty())
 }
 
-/// The SHA-1 of a picture, as clients write it.
+/// The SHA-1 of an image, in lowercase hex.
 pub fn digest(picture: &[u8]) -> String {
     data_encoding::HEXLOWER.encode(&Sha1::digest(picture))
 }
@@ -66,7 +66,7 @@ pub fn digests(vcard: &str) -> Vec<String> {
         .collect()
 }
 
-/// Whether two vCards say the same about somebody, apart from the photo.
+/// Whether two vCards have the same fields, ignoring the photo.
 pub fn differs_alone(one: &str, other: &str) -> bool {
     let said = |vcard| {
         let mut said = Vec::new();
@@ -78,7 +78,7 @@ pub fn differs_alone(one: &str, other: &str) -> bool {
     one.is_some() && one == said(other)
 }
 
-/// Notes all texts in an element, each after the names of the elements around it.
+/// Collects all non-empty text values in an element, each prefixed with its path.
 fn note(vcard: &str, element: &Element, around: &str, said: &mut Vec<String>) {
     for child in element.children.iter().filter(|one| one.name != "PHOTO") {
         let name = format!("{around}/{}", child.name);
@@ -94,7 +94,7 @@ fn note(vcard: &str, element: &Element, around: &str, said: &mut Vec<String>) {
     }
 }
 
-/// Where the photo is in a vCard: the whole element, its type, and its data.
+/// The byte ranges of the photo in a vCard: the whole element, its type and its data.
 struct Found {
     whole: Range<usize>,
     kind: Option<Range<usize>>,
@@ -114,7 +114,7 @@ fn find(vcard: &Element) -> Option<Found> {
     })
 }
 
-/// Takes the data of the photo out of a vCard. `None` if there is none that can be read.
+/// Removes the photo data from a vCard and returns both. `None` if there is no valid photo.
 pub fn take(vcard: &str) -> Option<(String, Photo)> {
     let found = find(&Element::parse(vcard)?)?;
     let data = vcard.get(found.data.clone())?;
@@ -137,8 +137,8 @@ pub fn take(vcard: &str) -> Option<(String, Photo)> {
     Some((rest, photo))
 }
 
-/// A vCard with this photo, where [`take`] has taken one out, or at its end. Without a photo, that
-/// place goes, too.
+/// Inserts the photo where [`take`] removed one, or else at the end of the vCard. Without a photo,
+/// the empty `PHOTO` element is removed.
 pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
     let Some(vcard) = vcard else {
         let written = write(photo?);
@@ -149,14 +149,14 @@ pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
         return Some(text);
     };
     match (find(&root), photo) {
-        // One that could not be taken out.
+        // A photo that could not be extracted is left as it is.
         (Some(found), _) if !found.data.is_empty() => {}
         (Some(found), None) => text.replace_range(found.whole, ""),
         (Some(found), Some(photo)) => {
             let kind = found.kind.map(|at| (at, escaped(&photo.kind, Place::Text)));
             let mut parts: Vec<_> = kind.into_iter().collect();
             parts.push((found.data, photo.data.clone()));
-            // From the end on, so that places stay right.
+            // Replace from the end, so that earlier ranges stay valid.
             parts.sort_by_key(|(at, _)| std::cmp::Reverse(at.start));
             for (at, part) in parts {
                 text.replace_range(at, &part);

@@ -1,4 +1,4 @@
-//! The vCards of chat rooms, mostly for their pictures (XEP-0486).
+//! Room vCards, mainly used for room avatars (XEP-0486).
 
 use std::sync::Arc;
 
@@ -16,9 +16,9 @@ use crate::state::pubsub::{
 use crate::state::rooms::{self, NewVcard};
 use crate::state::{Command, State};
 
-/// In how many formats a room can have its picture.
+/// The maximum number of image formats of a room's avatar.
 const FORMATS_MAX: usize = 8;
-/// The id of a vCard without a picture.
+/// The item id of a vCard without an avatar.
 const NO_PICTURE: &str = "none";
 
 /// Whether rooms can have vCards.
@@ -26,7 +26,7 @@ pub fn has_vcards(state: &State) -> bool {
     is_on(state) && MUC_VCARDS.get(state)
 }
 
-/// The SHA-1 of a room's picture, in each format that it is there in.
+/// The SHA-1 of a room's avatar in each of its formats.
 pub fn pictures_of<'s>(
     state: &'s State,
     room: &rooms::Address,
@@ -54,7 +54,7 @@ impl Service {
     /// Replaces the vCard of a room for its owner; `None` removes it.
     ///
     /// # Errors
-    /// [`ServiceError::TooLarge`], or the room refuses, or the cluster cannot answer.
+    /// [`ServiceError::TooLarge`], a refusal by the room, or the cluster is unavailable.
     pub async fn set_room_vcard(
         &self,
         room: rooms::Address,
@@ -90,7 +90,7 @@ impl Service {
         self.act_alone(command).await.map(drop)
     }
 
-    /// The picture of a room, if it has one.
+    /// The avatar of a room, if it has one.
     ///
     /// # Errors
     /// [`ServiceError::Internal`] if the disk fails.
@@ -103,10 +103,10 @@ impl Service {
         Ok(vcard.and_then(|vcard| Some(photo::take(&vcard)?.1)))
     }
 
-    /// Takes the vCard with the picture from a room, as an administrator.
+    /// Removes a room's vCard and avatar, as an administrator.
     ///
     /// # Errors
-    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster cannot answer.
+    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster is unavailable.
     pub async fn remove_room_vcard(
         &self,
         caller: &Caller,
@@ -116,7 +116,7 @@ impl Service {
         self.remove_pubsub_node(caller, address).await
     }
 
-    /// Brings the vCard that a room had at another server. It takes the place of another one.
+    /// The command that imports a room's vCard from another server, replacing any existing one.
     pub(in crate::actions) fn restored_vcard(
         &self,
         room: rooms::Address,
@@ -145,7 +145,7 @@ impl Service {
     }
 }
 
-/// What a vCard is stored under: its pictures.
+/// The item id of a vCard: the digests of its images.
 fn id(vcard: &str) -> String {
     let mut digests = photo::digests(vcard);
     digests.truncate(FORMATS_MAX);

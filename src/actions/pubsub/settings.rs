@@ -1,4 +1,4 @@
-//! The configuration of a node as a form (XEP-0060 §16.4.3, §16.4.4).
+//! Node configuration as a data form (XEP-0060 §16.4.3, §16.4.4).
 
 use super::names::{name, named};
 use crate::state::pubsub::{
@@ -7,7 +7,7 @@ use crate::state::pubsub::{
 use crate::stream::forms::{Submitted, is_true, offer, report};
 use crate::stream::{Element, StanzaCondition, StanzaError, ns};
 
-/// A setting that is true or false: its field, its label, its value, and how it is set.
+/// A boolean setting: its field name, label, getter and constructor.
 type Switch = (
     &'static str,
     &'static str,
@@ -71,7 +71,7 @@ const SWITCHES: [Switch; 9] = [
         Setting::NamesPublisher,
     ),
 ];
-/// These two have names for their values: that for true is the first one.
+/// These two boolean settings have named values. The first name means true.
 const NOTIFICATION_TYPE: &str = "pubsub#notification_type";
 const ITEM_REPLY: &str = "pubsub#itemreply";
 const NOTIFICATION_TYPES: [&str; 2] = ["headline", "normal"];
@@ -87,10 +87,10 @@ const GROUPS: &str = "pubsub#roster_groups_allowed";
 const PUBLISH: &str = "pubsub#publish_model";
 const SEND_LAST: &str = "pubsub#send_last_published_item";
 const NODE_TYPE: &str = "pubsub#node_type";
-/// There are no nodes of nodes.
+/// Collection nodes are not supported.
 const LEAF: &str = "leaf";
 
-/// What is always so here. Whoever wants it that way gets it.
+/// Settings that cannot be changed, with the values that are accepted for them.
 const FIXED: [(&str, &[&str]); 7] = [
     (NODE_TYPE, &[LEAF]),
     ("pubsub#item_expire", &["max", "0"]),
@@ -133,8 +133,8 @@ fn most(most: u32) -> String {
     }
 }
 
-/// The settings in a form. With `is_strict` they are conditions, and one that is not known cannot be
-/// met (§7.1.5). Otherwise it is left out.
+/// Parses the settings in a form. With `is_strict` they are preconditions, and an unknown one
+/// cannot be met (§7.1.5). Otherwise unknown settings are ignored.
 pub fn settings(form: Submitted, is_strict: bool) -> Result<Vec<Setting>, StanzaError> {
     let mut settings = Vec::new();
     for name in form.names().filter(|name| *name != "FORM_TYPE") {
@@ -191,7 +191,7 @@ fn setting(form: Submitted, name: &str, value: &str) -> Result<Option<Setting>, 
     }))
 }
 
-/// The settings in a form that another server has written, as far as they are known here.
+/// Parses a form written by another server, skipping unknown and invalid settings.
 pub fn readable(form: Submitted) -> Vec<Setting> {
     let named = form.names().filter(|name| *name != "FORM_TYPE");
     let given = named.filter_map(|name| Some((name, form.first(name)?)));
@@ -199,7 +199,8 @@ pub fn readable(form: Submitted) -> Vec<Setting> {
     read.collect()
 }
 
-/// A configuration as a client would ask for it: only what is set, and no questions.
+/// A configuration as a submitted form: only the fields that have values, without labels or
+/// options.
 pub fn submission(config: &Config) -> Element {
     let offered = form(config, "submit");
     let fields = offered.children().filter_map(|field| {
@@ -215,7 +216,7 @@ pub fn submission(config: &Config) -> Element {
         .with_children(fields)
 }
 
-/// The form with a configuration: `form` to fill in, or `result`.
+/// The configuration form. `kind` is `form` for one to fill in, or `result`.
 pub fn form(config: &Config, kind: &'static str) -> Element {
     let texts = config.texts();
     let groups: Vec<&str> = texts.groups.iter().map(AsRef::as_ref).collect();
@@ -305,7 +306,7 @@ pub fn form(config: &Config, kind: &'static str) -> Element {
         .with_children(switches)
 }
 
-/// What everybody may know who sees the node (§5.4).
+/// The node metadata, visible to everyone who can discover the node (§5.4).
 pub fn facts(node: &Node) -> Element {
     let (config, texts) = (&node.config, node.config.texts());
     let fact = |name, text: String| (name, "text-single", vec![text]);

@@ -24,10 +24,10 @@ use crate::state::rooms::Address;
 use crate::state::{Command, State};
 use crate::stream::Element;
 
-/// What the API and the console show in a room's history: for a removed text,
+/// Placeholders for removed text in a room's history, as shown by the API and the console.
 const RETRACTED_TEXT: &str = "[retracted by the author]";
 const MODERATED_TEXT: &str = "[removed by a moderator]";
-/// and for a stanza without a body that announces the removal.
+/// Placeholders for the bodiless stanzas that announce a removal.
 pub const RETRACTION_TEXT: &str = "[retracted a message]";
 const MODERATION_TEXT: &str = "[removed a message]";
 
@@ -45,7 +45,8 @@ pub enum Conversation {
     Private(BareJid),
 }
 
-/// Who removes messages where, and what their tombstones say.
+/// A retraction or moderation request: its sender, its conversation and the content of its
+/// tombstones.
 pub struct Request {
     pub by: Jid,
     pub serial: u64,

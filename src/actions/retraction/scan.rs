@@ -1,4 +1,5 @@
-//! A bounded walk through the archived messages that have any of several marks. It blocks on the disk.
+//! A bounded scan of the archived messages that have any of several index keys. It blocks on disk
+//! I/O.
 
 use std::collections::VecDeque;
 use std::io;
@@ -8,11 +9,11 @@ use crate::actions::archive::{Archive, Found};
 use crate::raft::Order;
 use crate::state::Mark;
 
-/// How many messages one scan reads.
+/// The maximum number of messages that one scan reads.
 pub const MESSAGES_MAX: usize = 20_000;
-/// How many bytes of stanzas one scan reads.
+/// The maximum number of stanza bytes that one scan reads.
 const BYTES_MAX: usize = 64 << 20;
-/// How many numbers are fetched from the index at a time.
+/// The number of message numbers fetched from the index at a time.
 const STEP: usize = 256;
 
 pub struct Scan<'a> {
@@ -39,7 +40,7 @@ impl<'a> Scan<'a> {
         }
     }
 
-    /// Reads at most so many more messages.
+    /// Limits the number of further messages to read.
     pub fn limit(&mut self, messages: usize) {
         self.messages_left = messages;
     }
@@ -77,7 +78,7 @@ impl<'a> Scan<'a> {
         if self.order == Order::Descending {
             numbers.reverse();
         }
-        // Beyond one step, a mark may have numbers that are not fetched yet.
+        // Beyond one batch, an index key may have numbers that are not fetched yet.
         numbers.truncate(STEP);
         match (numbers.last(), self.order) {
             (Some(last), Order::Ascending) => self.range.start = last + 1,

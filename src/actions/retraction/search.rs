@@ -1,7 +1,7 @@
-//! Finds the message that a retraction names, and all its versions. It blocks on the disk.
+//! Finds the message that a retraction refers to, and all its versions. It blocks on disk I/O.
 //!
-//! Authorship comes from the marks of a message, which contain the number of the author's archive. That
-//! number survives a rename and is never reused, unlike a nickname or a username.
+//! Authorship comes from the index keys of a message, which contain the number of the author's
+//! archive. That number survives a rename and is never reused, unlike a nickname or a username.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -22,10 +22,10 @@ const COPY_DISTANCE: usize = 2 * TOGETHER_MAX;
 
 pub struct Search {
     pub archive: Archive,
-    /// The key of stanza ids.
+    /// The secret from which stanza ids are derived.
     pub secret: String,
     pub conversation: Conversation,
-    /// The user who asks.
+    /// The requesting user.
     pub user: Localpart,
     pub jid: BareJid,
 }
@@ -43,7 +43,7 @@ impl Search {
             Some(_) => versions.retain(|one| self.is_own(&one.found)),
             // The recipient may have a message that was never archived.
             None if matches!(self.conversation, Conversation::Chat(_)) => {}
-            // Clients that compare only nicknames would hide the message of somebody else.
+            // Clients that compare only nicknames would hide another user's message.
             None => return Err(RetractionError::NotFound),
         }
         Ok(versions)
@@ -91,14 +91,15 @@ impl Search {
         Ok(found.filter(|found| self.is_in_conversation(found) && is_of_room(found)))
     }
 
-    /// The marks under which the user's messages in the conversation are indexed.
+    /// The index keys of the user's messages in the conversation.
     fn own_marks(&self) -> Vec<Mark> {
         let archives = &self.archive.state.messages.archives;
         let mut marks = vec![archives.written(&self.user)];
         match &self.conversation {
             Conversation::Room(_) => {}
             Conversation::Private(room) => marks.push(archives.mark(&self.user, Some(room))),
-            // A mark has the address that the other party had at the time, and either may be renamed.
+            // An index key has the JID that the other party had at the time, and either may be
+            // renamed.
             Conversation::Chat(contact) => marks.extend([
                 archives.mark(&self.user, Some(contact)),
                 archives.mark(contact.node().unwrap_or_default(), Some(&self.jid)),
@@ -214,7 +215,7 @@ impl Search {
                 ids.extend(one.client_ids().map(str::to_owned));
                 versions.push(one);
             } else {
-                // The client has reused an id, which means the new message from here on.
+                // The client has reused an id, which refers to the new message from here on.
                 for id in one.client_ids() {
                     ids.remove(id);
                 }
@@ -224,8 +225,8 @@ impl Search {
     }
 }
 
-/// A message that has expired in the archive and is still in the history of its room. It has no marks,
-/// so only a moderator can remove it.
+/// A message that has expired from the archive but is still in its room's history. It has no index
+/// keys, so only a moderator can remove it.
 fn from_history(address: &Address, room: &Room, number: u64) -> Option<Found> {
     let entry = room.history.iter().find(|entry| entry.id == number)?;
     let message = Message {

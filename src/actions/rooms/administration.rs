@@ -1,4 +1,4 @@
-//! What administrators of the server do in a chat room, whether they own it or not.
+//! Room operations for server administrators, who need not own the room.
 
 use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::base::jid::Resource;
@@ -8,11 +8,11 @@ use crate::state::rooms::{Command as Chat, Role, Settings};
 use super::names::NamedRoom;
 
 impl Service {
-    /// Gives occupants another role, or removes them from the room.
+    /// Changes the role of occupants. A `role` of `None` kicks them.
     ///
     /// # Errors
-    /// The room or an occupant is missing, an owner cannot have that role, or the cluster cannot
-    /// answer.
+    /// The room or an occupant does not exist, an owner cannot have that role, or the cluster is
+    /// unavailable.
     pub async fn set_roles(
         &self,
         caller: &Caller,
@@ -42,10 +42,10 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Changes the settings of a room, and nothing else of it.
+    /// Changes only the settings of a room.
     ///
     /// # Errors
-    /// The room is missing, or the cluster cannot answer.
+    /// The room does not exist, or the cluster is unavailable.
     pub async fn set_room_settings(
         &self,
         caller: &Caller,

@@ -1,4 +1,4 @@
-//! Who owns, administers and may enter a chat room.
+//! Grants and revokes room affiliations: owner, admin, member and outcast.
 
 use crate::actions::{AuditText, Caller, Service, ServiceError};
 use crate::state::Command;
@@ -13,7 +13,7 @@ pub struct GrantOptions {
     pub affiliation: Affiliation,
     /// Whether all others lose the affiliation.
     pub replace: bool,
-    /// Whether those who did not have it are invited.
+    /// Whether to invite those who did not have it before.
     pub invite: bool,
 }
 

@@ -1,4 +1,4 @@
-//! A chat room as a client describes it, and the checks that need no state.
+//! A room as specified by an API client, and the validation that needs no state.
 
 use std::collections::BTreeMap;
 
@@ -26,23 +26,23 @@ pub struct Affiliates {
     pub groups: Vec<String>,
 }
 
-/// A room as a client describes it. What is left out is false, 0 or empty.
+/// A room as specified by an API client. Omitted fields are false, 0 or empty.
 #[derive(Clone, Debug, Default)]
 pub struct Form {
     pub name: Option<String>,
-    /// The settings that are true or false. The others are below.
+    /// The boolean settings. The other settings are the fields below.
     pub switches: Settings,
     pub natural_name: Option<String>,
     pub description: Option<String>,
     pub password: Option<Password>,
-    /// 0 and less mean that there is no limit.
+    /// Zero or less means unlimited.
     pub max_users: i32,
     pub broadcast: Vec<String>,
     pub allow_pm: Option<String>,
     pub subject: Option<String>,
     pub created: Option<Timestamp>,
     pub modified: Option<Timestamp>,
-    /// Without a user among them, the account `admin` is an owner.
+    /// If this lists no user, the account `admin` becomes an owner.
     pub owners: Affiliates,
     pub admins: Affiliates,
     pub members: Affiliates,
@@ -50,15 +50,16 @@ pub struct Form {
 }
 
 impl Form {
-    /// The name as answers show it: in its canonical form, if it is legal.
+    /// The name as responses show it: in canonical form, if it is valid.
     pub fn shown_name(&self) -> Option<String> {
         let name = self.name.as_ref()?;
         let canonical = Localpart::parse(name).map(|name| name.to_string());
         Some(canonical.unwrap_or_else(|_| name.clone()))
     }
 
-    /// Defines a room of the service with this name. Only the state knows who may create it, and
-    /// whether its service may be created too. `is_group` says whether a group has a name.
+    /// Validates the form and builds the room's definition. The caller sets what depends on the
+    /// state: whether creation is permitted, and whether a missing service is created too.
+    /// `is_group` says whether a group of the given name exists.
     pub(super) fn check(
         self,
         service: &str,
@@ -120,11 +121,11 @@ impl Form {
     }
 }
 
-/// Drops whom an earlier entry has too, where one of them names the user without a domain. So the
-/// highest affiliation counts.
+/// Drops an entry if an earlier one has the same user and only one of the two is written without a
+/// domain, so the highest affiliation wins.
 ///
-/// COMPAT(openfire): to name somebody twice with the domain is an error, which the state finds. A
-/// bare name is a domain there, and clashes with nobody.
+/// COMPAT(openfire): listing a user twice with the domain is an error, which the state detects.
+/// Openfire reads a bare name as a domain, so there it conflicts with no user.
 fn without_clashes(
     entries: Vec<AffiliationEntry>,
     is_group: impl Fn(&str) -> bool,
@@ -134,7 +135,7 @@ fn without_clashes(
         let (user, is_bare) = match &entry.name {
             UserOrGroup::Jid(jid) if entry.once => (&jid.bare, false),
             UserOrGroup::Either(name, Some(user)) if entry.once && !is_group(name) => (user, true),
-            // The state has a rule of its own for lists of groups.
+            // The state has its own rule for lists of groups.
             _ => return true,
         };
         *seen.entry(user.clone()).or_insert(is_bare) == is_bare
@@ -145,7 +146,7 @@ fn without_clashes(
         .collect()
 }
 
-/// The users in one list. Those that differ only in the resource of their JID are one.
+/// Parses a list of users. JIDs that differ only in their resource count as one user.
 fn users(list: &[String], server: &Domain) -> Result<Vec<UserOrGroup>, Invalid> {
     let mut resources = BTreeMap::new();
     let mut users = Vec::with_capacity(list.len());
@@ -162,13 +163,13 @@ fn users(list: &[String], server: &Domain) -> Result<Vec<UserOrGroup>, Invalid> 
     Ok(users)
 }
 
-/// The owner of a room that names none. It may have no account.
+/// The owner of a room that lists none. The account need not exist.
 fn default_owner(server: &Domain) -> Result<UserOrGroup, Invalid> {
     let admin = local_user("admin", server).map_err(|_| Invalid::Jid("admin".into()))?;
     Ok(UserOrGroup::Jid(admin.into()))
 }
 
-/// The roles with these names in any letter case, each once.
+/// Parses role names case-insensitively, dropping duplicates.
 fn roles(names: &[String]) -> Result<Vec<Role>, Invalid> {
     let mut roles = Vec::new();
     for name in names {
@@ -268,7 +269,8 @@ mod tests {
         assert_eq!(named(&[], &["admin", other]), ["admin@example.org", other]);
         assert_eq!(named(&["ann"], &[full, other]), ["ann", other]);
         assert_eq!(named(&[full, "Ann"], &["ann"]), [full]);
-        // A group is somebody else. What is named twice in the same way is for the state to refuse.
+        // A group does not conflict with a user. Duplicates in the same notation are refused by the
+        // state.
         assert_eq!(named(&["crew@example.org"], &["crew"]).len(), 2);
         assert_eq!(named(&[full], &[full]).len(), 2);
         assert_eq!(named(&["ann"], &["ann"]).len(), 2);

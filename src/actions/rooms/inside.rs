@@ -1,4 +1,4 @@
-//! What clients do in chat rooms (XEP-0045).
+//! Room operations by XMPP clients (XEP-0045).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,18 +16,19 @@ use crate::state::{Command, Refusal, State};
 
 use super::rights;
 
-/// How long a room waits for occupants that were lost with their node, in milliseconds.
+/// How long a room is kept for occupants whose node failed, in milliseconds.
 const WAITING: i64 = 10 * 60 * 1000;
-/// How long the others in a room are not told that such an occupant has left, in milliseconds.
+/// How long before the other occupants are notified that such an occupant has left, in
+/// milliseconds.
 const AWAY: i64 = 60 * 1000;
-/// How often the leader looks for those who have waited long enough.
+/// How often the leader checks these two timeouts.
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(10);
 /// How many messages the history of a room keeps.
 const HISTORY: u32 = 25;
-/// The most occupants of a room that a client has made, unless its owner says otherwise.
+/// The default occupant limit of a room created by a client.
 const MAX_USERS: u32 = 30;
 
-/// What a room has at first that a client makes.
+/// The initial settings of a room created by a client.
 fn new_room(address: &Address) -> Settings {
     let name: Box<str> = address.room.as_str().into();
     Settings {
@@ -44,23 +45,24 @@ fn new_room(address: &Address) -> Settings {
     }
 }
 
-/// What a user is to a room, by himself or by a group.
+/// A user's effective affiliation with a room, direct or through a group.
 pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affiliation> {
     let groups: Vec<_> = state.groups.of(user).cloned().collect();
     room.affiliations.effective(user, &groups)
 }
 
 impl Service {
-    /// Whether all nodes know what this format has added.
+    /// Whether the cluster writes at least this format.
     fn writes(&self, format: u8) -> bool {
         self.local().nodes.format() >= format
     }
 
-    /// Enters a room, or changes nickname or presence inside. A room that is missing is created if
-    /// the user may do that.
+    /// Enters a room, or changes the occupant's nickname or presence. A missing room is created if
+    /// the user is allowed to create rooms.
     ///
     /// # Errors
-    /// The room refuses, the client is not inside as it believes, or the cluster cannot answer.
+    /// The room refuses, a presence update comes from a non-occupant, or the cluster is
+    /// unavailable.
     pub async fn enter_room(
         &self,
         address: Address,
@@ -80,10 +82,11 @@ impl Service {
         self.change_room(Chat::Enter { address, entrant }).await
     }
 
-    /// Leaves a room with some last words. Who is not inside has nothing to do.
+    /// Leaves a room with an optional parting message. Does nothing if the session is not an
+    /// occupant.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn leave_room(
         &self,
         address: Address,
@@ -100,7 +103,7 @@ impl Service {
             farewell: farewell.unwrap_or_default(),
         };
         match self.change_room(leave).await {
-            // Somebody was faster.
+            // The occupant was removed concurrently.
             Err(ServiceError::Refused(_)) => Ok(()),
             left => left,
         }
@@ -114,10 +117,10 @@ impl Service {
         self.change_room(Chat::Register(registration)).await
     }
 
-    /// Changes roles and affiliations for an occupant or an owner.
+    /// Changes roles and affiliations on behalf of an occupant or an owner.
     ///
     /// # Errors
-    /// The room refuses, or the cluster cannot answer.
+    /// The room refuses, or the cluster is unavailable.
     pub async fn moderate_room(
         &self,
         address: Address,
@@ -134,7 +137,7 @@ impl Service {
         .await
     }
 
-    /// Changes the settings for an owner.
+    /// Changes the settings on behalf of an owner.
     ///
     /// # Errors
     /// As [`Service::moderate_room`].
@@ -153,7 +156,7 @@ impl Service {
         .await
     }
 
-    /// Destroys a room for an owner, who may name another one and its password.
+    /// Destroys a room on behalf of an owner, who may name an alternative room and its password.
     ///
     /// # Errors
     /// As [`Service::moderate_room`].
@@ -175,7 +178,7 @@ impl Service {
         .await
     }
 
-    /// Invites users for an occupant.
+    /// Invites users on behalf of an occupant.
     ///
     /// # Errors
     /// As [`Service::moderate_room`].
@@ -204,13 +207,14 @@ impl Service {
         HISTORY
     }
 
-    /// What the ids of occupants are made with.
+    /// The secret from which occupant ids are derived.
     pub fn room_secret(&self, state: &State) -> String {
         state.properties.cluster_key().to_owned()
     }
 }
 
-/// Starts the worker that removes occupants of failed nodes, and ends the rooms that waited for them.
+/// Starts the worker that removes occupants of failed nodes, and destroys the rooms that were kept
+/// for them.
 pub fn start_expiry(service: &Arc<Service>) {
     let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
     service.spawn_worker(worker, |service| async move {

@@ -1,4 +1,4 @@
-//! Chat rooms.
+//! Service operations on multi-user chat (MUC) rooms.
 
 mod administration;
 mod affiliations;
@@ -23,7 +23,7 @@ pub use inside::{affiliation, start_expiry};
 pub use names::{Named, NamedRoom};
 
 impl Service {
-    /// Creates a room, or replaces everything that its owners decide.
+    /// Creates a room, or replaces its settings, subject and affiliations.
     ///
     /// # Errors
     /// Those of `POST /chatrooms`.
@@ -46,10 +46,10 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Does the same for many rooms in one log entry. Some may fail.
+    /// Creates or replaces many rooms in one log entry. Each room has its own result.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn put_rooms(
         &self,
         caller: &Caller,
@@ -116,7 +116,7 @@ impl Service {
     }
 
     /// # Errors
-    /// [`Refusal::ServiceNotFound`], [`Refusal::RoomNotFound`], or the cluster cannot answer.
+    /// [`Refusal::ServiceNotFound`], [`Refusal::RoomNotFound`], or the cluster is unavailable.
     pub async fn destroy_room(
         &self,
         caller: &Caller,
@@ -125,7 +125,7 @@ impl Service {
         self.replace_room(caller, room, None, None).await
     }
 
-    /// Destroys a room, and tells those inside why, and where to go.
+    /// Destroys a room, and notifies its occupants of the reason and of an alternative room.
     ///
     /// # Errors
     /// As [`Service::destroy_room`].
@@ -156,7 +156,7 @@ impl Service {
         self.act(caller, text, command).await
     }
 
-    /// Invites users, and everybody in groups, to a room.
+    /// Invites users and group members to a room.
     ///
     /// # Errors
     /// Those of `POST /chatrooms/{roomName}/invite`.
@@ -187,7 +187,7 @@ impl Service {
         self.act(caller, text, Command::Rooms(invite)).await
     }
 
-    /// The address of a room that may exist, or what is missing.
+    /// The address of a room, which need not exist. An invalid name yields a not-found error.
     async fn address(
         &self,
         caller: &Caller,

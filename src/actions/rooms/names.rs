@@ -1,4 +1,4 @@
-//! Chat rooms, users and groups as clients name them.
+//! Parses the names by which API clients refer to rooms, users and groups.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use crate::state::rooms::{Address, Room, UserOrGroup};
 use crate::state::services::domain_of;
 use crate::state::{Refusal, State};
 
-/// A chat room by the name of its service and its own. Either may be illegal: then the room does
-/// not exist.
+/// A room identified by its service name and room name. If either is invalid, the room does not
+/// exist.
 #[derive(Clone, Debug)]
 pub struct NamedRoom<'a> {
     service: &'a str,
@@ -31,7 +31,7 @@ impl<'a> NamedRoom<'a> {
         }
     }
 
-    /// The name as answers show it: in its canonical form, if it is legal.
+    /// The name as responses show it: in canonical form, if it is valid.
     pub fn shown(&self) -> &str {
         self.localpart.as_deref().unwrap_or(self.room)
     }
@@ -50,7 +50,7 @@ impl<'a> NamedRoom<'a> {
     /// The room and its address.
     ///
     /// # Errors
-    /// What is missing: the service, or else the room.
+    /// [`Refusal::ServiceNotFound`], or else [`Refusal::RoomNotFound`].
     pub fn find<'s>(&self, state: &'s State) -> Result<(Address, &'s Arc<Room>), Refusal> {
         let has_service = |domain: &&Domain| state.services.get(domain).is_some();
         if self.domain.as_ref().filter(has_service).is_none() {
@@ -64,7 +64,7 @@ impl<'a> NamedRoom<'a> {
     }
 }
 
-/// A user or group as a client names it.
+/// A user or group as named by an API client.
 #[derive(Clone, Copy, Debug)]
 pub enum Named<'a> {
     /// A JID, a group or a username.
@@ -91,13 +91,13 @@ impl fmt::Display for Named<'_> {
     }
 }
 
-/// A user or group in the description of a room. There, a name with a dot is a domain.
+/// Parses a user or group in a room's affiliation lists, where a name with a dot is a domain.
 pub(super) fn parse_listed(text: &str, server: &Domain) -> Result<UserOrGroup, Invalid> {
     parse(text, |name| listed_name(name, server).ok())
 }
 
-/// A text with one `@` is a JID. Any other text is a group, or else the user that `user` makes of
-/// it.
+/// Text with exactly one `@` is a JID. Any other text names a group, or else the user that `user`
+/// resolves it to.
 fn parse(text: &str, user: impl FnOnce(&str) -> Option<BareJid>) -> Result<UserOrGroup, Invalid> {
     let invalid = || Invalid::Jid(text.to_owned());
     if text.is_empty() {

@@ -1,6 +1,7 @@
-//! Who may create rooms.
+//! Permissions to create rooms.
 //!
-//! Openfire has these settings for each chat service. Here they are properties for all of them.
+//! Openfire has these settings per chat service. In Hearth they are system properties that apply to
+//! all services.
 
 use crate::actions::properties::{
     MUC_ALL_REGISTERED, MUC_CREATION_RESTRICTED, MUC_CREATORS, MUC_RETIRE, MUC_SYSADMINS, lists,

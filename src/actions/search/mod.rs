@@ -1,4 +1,4 @@
-//! Searches by clients: for people, and for rooms that everybody may find.
+//! User search (XEP-0055) and search for public rooms (XEP-0433).
 
 mod people;
 mod rooms;
@@ -14,18 +14,19 @@ use crate::state::State;
 pub use people::{Condition, Field, PeopleSearch, fields, people_service};
 pub use rooms::{RoomSearch, offers_rooms};
 
-/// How many searches run at once. Each looks at everybody, or at all rooms.
+/// The maximum number of concurrent searches. Each scans all users or all rooms.
 const AT_ONCE: usize = 2;
-/// How long one waits for others.
+/// How long a search waits for a permit.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 static SEARCHES: Semaphore = Semaphore::const_new(AT_ONCE);
 
 impl Service {
-    /// Searches the newest state, on a thread of its own.
+    /// Runs a search on the latest state, on a blocking thread.
     ///
     /// # Errors
-    /// [`ServiceError::Overloaded`] if too many others search, or the cluster cannot answer.
+    /// [`ServiceError::Overloaded`] if too many searches are running, or the cluster is
+    /// unavailable.
     pub async fn run_search<T: Send + 'static>(
         &self,
         search: impl FnOnce(&State) -> T + Send + 'static,

@@ -1,4 +1,4 @@
-//! Finds people for clients, as far as administrators let them.
+//! User search for XMPP clients (XEP-0055), within the limits set by system properties.
 //!
 //! COMPAT(openfire): the properties are those of its search plugin.
 
@@ -13,7 +13,7 @@ use crate::state::State;
 use crate::state::groups::Group;
 use crate::state::users::User;
 
-/// The address of the service, if clients are offered one.
+/// The JID of the user search service, or `None` if it is not offered.
 pub fn people_service(state: &State, domain: &Domain) -> Option<BareJid> {
     let name = SEARCH_SUBDOMAIN
         .get(state)
@@ -22,7 +22,7 @@ pub fn people_service(state: &State, domain: &Domain) -> Option<BareJid> {
     jid.filter(|jid| state.services.get(jid.domain()).is_none())
 }
 
-/// Something that is known of people.
+/// A searchable field of a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Field {
     Username,
@@ -41,7 +41,7 @@ impl Field {
         }
     }
 
-    /// What it is of somebody.
+    /// The value of this field for a user.
     pub fn of<'u>(self, username: &'u Localpart, user: &'u User) -> Option<&'u str> {
         match self {
             Self::Username => Some(username),
@@ -51,7 +51,7 @@ impl Field {
     }
 }
 
-/// What clients can search and see.
+/// The fields that clients may search and see.
 pub fn fields(state: &State) -> Vec<Field> {
     let excluded = SEARCH_EXCLUDED.get(state);
     let is_open = |field: &Field| {
@@ -61,24 +61,24 @@ pub fn fields(state: &State) -> Vec<Field> {
     Field::ALL.into_iter().filter(is_open).collect()
 }
 
-/// Words that have to be in some of these fields.
+/// Words that must occur in the given fields.
 #[derive(Clone, Debug)]
 pub struct Condition {
     pub fields: Vec<Field>,
     pub words: Words,
 }
 
-/// Who is wanted.
+/// A user search query.
 #[derive(Clone, Debug)]
 pub struct PeopleSearch {
-    /// Who searches.
+    /// The searching user.
     pub by: BareJid,
-    /// All of them have to hold.
+    /// All conditions must match.
     pub conditions: Vec<Condition>,
 }
 
 impl PeopleSearch {
-    /// Those who fit, by their names. Whoever is locked out is not found.
+    /// The matching users, ordered by username. Locked-out users are excluded.
     pub fn run<'s>(
         &'s self,
         state: &'s State,

@@ -1,4 +1,4 @@
-//! Finds rooms for clients by what is said about them.
+//! Room search for XMPP clients (XEP-0433), by address, name and description.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ pub fn offers_rooms(state: &State) -> bool {
     MUC_SEARCH.get(state)
 }
 
-/// Which rooms are wanted. Without words, all are.
+/// A room search query. Without words, every listed room matches.
 #[derive(Clone, Debug)]
 pub struct RoomSearch {
     pub words: Words,
@@ -23,7 +23,7 @@ pub struct RoomSearch {
 }
 
 impl RoomSearch {
-    /// The rooms of a service that fit, by their addresses.
+    /// The matching rooms of a service, ordered by address.
     pub fn run<'s>(
         &'s self,
         state: &'s State,

@@ -1,7 +1,7 @@
-//! Takes in a list of people as a company keeps it: who comes, who changes, and who leaves.
+//! CSV user import: creates, updates, locks and deletes accounts to match a list of users.
 //!
-//! What is already as the list says stays as it is. So the same list can be taken in again, also after
-//! an interruption.
+//! Accounts that already match the list are left unchanged, so an import is idempotent and can be
+//! repeated after an interruption.
 
 mod matching;
 mod plan;
@@ -23,7 +23,7 @@ use plan::{Change, Newcomer, Plan};
 
 /// How many accounts one log entry creates.
 const TOGETHER: usize = 64;
-/// How many other changes are under way at once.
+/// The maximum number of other changes in flight.
 const AT_ONCE: usize = 32;
 
 /// The scope that every list needs.
@@ -46,24 +46,24 @@ fn check_scopes(caller: &Caller, people: &[Person]) -> Result<(), Refusal> {
     missing.map_or(Ok(()), |scope| Err(Refusal::LacksScope(scope)))
 }
 
-/// A line of the list. What it leaves out stays as it is.
+/// A row of the list. Fields that it omits are left unchanged.
 #[derive(Clone, Debug, Default)]
 pub struct Person {
-    /// Its number in the file.
+    /// The line number in the file.
     pub line: u64,
     pub username: String,
     /// The email address or principal name that `username` was derived from, if the row has no username.
     pub derived_from: Option<String>,
     pub name: Option<String>,
     pub email: Option<String>,
-    /// It counts only for a new account.
+    /// Used only for a new account.
     pub password: Option<Secret>,
     pub groups: Option<Vec<String>>,
     /// A status column marks the user as deactivated.
     pub is_inactive: bool,
 }
 
-/// What becomes of users who are not in the list.
+/// What to do with users who are not in the list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Absent {
     #[default]
@@ -98,7 +98,7 @@ pub struct Taken {
     pub notices: Notices,
 }
 
-/// Results of a list that are no failures, but that the caller may not expect.
+/// Results of an import that are not failures, but that the caller may not expect.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Notices {
     /// Users who are listed as active, but whose accounts remain locked.
@@ -141,10 +141,11 @@ impl Refused {
 }
 
 impl Service {
-    /// Makes the accounts as the list says. `got_on` is called after each.
+    /// Updates the accounts to match the list. `got_on` is called after each account.
     ///
     /// # Errors
-    /// More would leave than may, or the cluster cannot answer. Then the same list can be sent again.
+    /// The removal limit would be exceeded, or the cluster is unavailable. The same list can be
+    /// sent again.
     pub async fn take_staff(
         &self,
         caller: &Caller,
@@ -153,7 +154,7 @@ impl Service {
         got_on: impl Fn(),
     ) -> Result<Taken, ServiceError> {
         check_scopes(caller, &people)?;
-        // The key of the request is for one action, and this is repeated without it.
+        // An idempotency key covers a single command, and an import is idempotent without one.
         let caller = &Caller {
             key: None,
             ..caller.clone()
@@ -194,10 +195,10 @@ impl Service {
         Ok(taken)
     }
 
-    /// Makes lines of a job of the same list, and gives them away one after another. Nothing is done.
+    /// Converts the list to job lines and passes them to `take` in order, without executing them.
     ///
     /// # Errors
-    /// As [`Service::take_staff`], or that of `take`.
+    /// As [`Service::take_staff`], or an error from `take`.
     pub async fn keep_staff(
         &self,
         caller: &Caller,
@@ -247,10 +248,10 @@ impl Service {
         Ok(plan.notices)
     }
 
-    /// The notices for a list in the current state. Nothing is done.
+    /// The notices for a list in the current state. Nothing is changed.
     ///
     /// # Errors
-    /// The caller lacks a scope, or the cluster cannot answer.
+    /// The caller lacks a scope, or the cluster is unavailable.
     pub async fn staff_notices(
         &self,
         caller: &Caller,
@@ -275,7 +276,7 @@ impl Service {
         for together in new.chunks(TOGETHER) {
             let accounts = together.iter().map(|one| one.account.clone()).collect();
             let created = self.create_many_users(caller, accounts, got_on).await;
-            // One that is refused keeps all away, so each goes alone.
+            // One refused account fails the whole batch, so each is then created separately.
             let is_one_refused = refusal(created)?.is_some();
             for one in together {
                 let why = match is_one_refused {
@@ -363,10 +364,10 @@ impl Taken {
     }
 }
 
-/// A line of a job, from what was kept of it.
+/// Builds a job line from the recorded commands, or from the row's error.
 ///
 /// # Errors
-/// It concerns all others, too.
+/// An error that affects all rows, not only this one.
 fn kept(
     number: u64,
     name: &str,
@@ -389,10 +390,10 @@ fn flaw(message: String, username: String) -> Flaw {
     }
 }
 
-/// Why one person was refused, if so.
+/// The reason why one row was refused, if it was.
 ///
 /// # Errors
-/// It concerns all others, too.
+/// An error that affects all rows, not only this one.
 fn refusal(done: Result<(), ServiceError>) -> Result<Option<String>, ServiceError> {
     match done {
         Ok(()) => Ok(None),

@@ -1,4 +1,4 @@
-//! Compares a list of people with the accounts that there are.
+//! Plans a CSV user import by comparing the list with the existing accounts.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -16,7 +16,7 @@ use super::{Absent, Notices, Person, Refused, Rules};
 /// The default limit on locked or deleted users is a tenth of all users, but at least this.
 const MIN_REMOVAL_LIMIT: usize = 5;
 
-/// An account to be made.
+/// An account to create.
 #[derive(Clone, Debug)]
 pub struct Newcomer {
     pub line: u64,
@@ -25,12 +25,12 @@ pub struct Newcomer {
     pub groups: Vec<String>,
 }
 
-/// An account to be changed.
+/// An account to update.
 #[derive(Clone, Debug)]
 pub struct Change {
     pub line: u64,
     pub name: Localpart,
-    /// Only what is new of the name and the mail address.
+    /// Only the name and email address, if they changed.
     pub account: Account,
     pub joins: Vec<String>,
     pub leaves: Vec<String>,
@@ -72,7 +72,7 @@ pub struct Plan {
 
 impl Plan {
     /// # Errors
-    /// More would leave than may, or nobody knows who is in the list.
+    /// The removal limit would be exceeded, or the list does not show which users are absent.
     pub fn new(
         state: &State,
         service: &Service,
@@ -148,9 +148,9 @@ impl Plan {
         let is_locked = state.lockouts.contains(&name);
         let locks = person.is_inactive && !is_locked;
         if locks && !is_ordinary(state, service, &name, user) {
-            return self.refuse(&person, "the user is marked as inactive, but an import never locks an administrator or assistant");
+            return self.refuse(&person, "the user is marked as inactive, but an import never locks an administrator or a delegated administrator");
         }
-        // The lock may have another reason than an earlier import, so it is reported and not lifted.
+        // The lock may not come from an earlier import, so it is reported and not lifted.
         let stays_locked = is_locked && !person.is_inactive;
         if stays_locked {
             self.notices.locked.push(name.to_string());
@@ -192,7 +192,7 @@ impl Plan {
         }
     }
 
-    /// Whoever administers the server stays, in the list or not.
+    /// Plans what happens to absent users. Administrators are kept whether they are listed or not.
     fn dismiss(
         &mut self,
         state: &State,
@@ -225,7 +225,7 @@ impl Plan {
     }
 }
 
-/// Whether the user is neither an administrator nor an assistant.
+/// Whether the user is neither an administrator nor a delegated administrator.
 fn is_ordinary(state: &State, service: &Service, name: &Localpart, user: &User) -> bool {
     user.rights.is_none() && !is_admin(state, &service.jid(name))
 }

@@ -1,14 +1,14 @@
-//! Says for people what a list does.
+//! The human-readable summary of a CSV user import.
 
 use std::fmt;
 
 use super::{Notices, Taken};
 
-/// How many of each kind are named.
+/// The maximum number of names shown per section.
 const SHOWN: usize = 20;
 
 impl Taken {
-    /// Whether all users are as the list says.
+    /// Whether the import creates, updates and removes no user.
     pub fn changes_nothing(&self) -> bool {
         self.created.is_empty() && self.changed.is_empty() && self.left.is_empty()
     }
@@ -43,14 +43,14 @@ impl fmt::Display for Taken {
             0 => format!("{}: {}", one.username, one.why),
             line => format!("line {line}, {}: {}", one.username, one.why),
         });
-        section(f, "come", self.created.iter().cloned())?;
-        section(f, "change", changed)?;
-        section(f, "leave", self.left.iter().cloned())?;
-        section(f, "are refused", refused)?;
+        section(f, "new", self.created.iter().cloned())?;
+        section(f, "changed", changed)?;
+        section(f, "locked or deleted", self.left.iter().cloned())?;
+        section(f, "refused", refused)?;
         write!(f, "{}", self.notices)?;
-        writeln!(f, "{:>8} are as the list says", self.same)?;
+        writeln!(f, "{:>8} unchanged", self.same)?;
         if self.absent > 0 {
-            writeln!(f, "{:>8} are not in the list, and stay", self.absent)?;
+            writeln!(f, "{:>8} not in the list, kept", self.absent)?;
         }
         Ok(())
     }
@@ -64,7 +64,7 @@ fn section(
     let count = lines.len();
     writeln!(f, "{count:>8} {what}")?;
     for line in lines.take(SHOWN) {
-        // Names that other people chose must not move the cursor of a terminal.
+        // User-supplied names must not inject terminal control characters.
         let line = line.chars().map(|c| if c.is_control() { ' ' } else { c });
         writeln!(f, "         {}", line.collect::<String>())?;
     }

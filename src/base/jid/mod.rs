@@ -1,8 +1,8 @@
 //! Jabber identifiers (RFC 3920 §3, RFC 7622): `localpart@domain/resource`, always in prepared
 //! form.
 //!
-//! Texts in prepared form can be compared byte by byte. Deserialising trusts the stored text: it
-//! was prepared once, and a newer version must not refuse what an older one accepted.
+//! Prepared strings can be compared byte by byte. Deserialising trusts the stored string: it was
+//! prepared once, and a newer version must not reject what an older one accepted.
 
 mod bare;
 mod full;
@@ -16,7 +16,7 @@ pub use full::Jid;
 pub use prep::MAX_PART_BYTES;
 pub use text::{Domain, Localpart, Resource};
 
-/// Why a text is no JID, or not a part of one.
+/// Why a string is not a valid JID or JID part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadJid {
     /// The text is empty.

@@ -2,10 +2,10 @@
 //!
 //! The profiles are those of the crate `stringprep`, with two more checks:
 //!
-//! - The crate normalises with the newest Unicode before it looks for unassigned code points. A new
-//!   code point could become an old one unnoticed, so they are refused first.
-//! - Preparing a text twice must give the same text, because clients send it back. Other texts are
-//!   refused.
+//! - The crate normalises with the newest Unicode before it looks for unassigned code points.
+//!   That could silently map a new code point to an old one, so new ones are rejected first.
+//! - Preparation must be idempotent, because clients send prepared JIDs back. Strings for which
+//!   it is not are rejected.
 
 use std::borrow::Cow;
 use std::net::{Ipv4Addr, Ipv6Addr};
@@ -101,16 +101,17 @@ fn is_plain_node_byte(byte: u8) -> bool {
     matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'!' | b'#'..=b'%' | b'('..=b'.' | b';' | b'=' | b'?' | b'['..=b'`' | b'{'..=b'~')
 }
 
-/// Letters and symbols that are younger than the Unicode 3.2 of the profiles, above all emoji. RFC 7622
-/// allows them in resources. Marks and invisible characters could make two texts look the same.
+/// Letters and symbols added after Unicode 3.2, which the profiles use; mostly emoji. RFC 7622
+/// allows them in resources. Marks and invisible characters are excluded because they could make
+/// two strings look the same.
 fn is_new_symbol(c: char) -> bool {
     use GeneralCategoryGroup::{Letter, Number, Punctuation, Symbol};
     let group = c.general_category_group();
     unassigned_code_point(c) && matches!(group, Letter | Number | Punctuation | Symbol)
 }
 
-/// Prepares a resource in which new symbols stay as they are. An old one, which the profile leaves
-/// alone, takes their places meanwhile.
+/// Prepares a resource while preserving new symbols. During preparation they are replaced by a
+/// placeholder that the profile leaves unchanged.
 fn with_new_symbols(text: &str) -> Option<Cow<'_, str>> {
     const OLD: char = '\u{2603}';
     let is_kept = |c: char| c == OLD || is_new_symbol(c);

@@ -81,7 +81,7 @@ fn resources_may_have_emoji() {
         assert_eq!(prepared(given).as_deref(), Ok(expected));
         assert_eq!(prepared(expected).as_deref(), Ok(expected));
     }
-    // Invisible ones that are as new: a selector and a change of direction.
+    // Invisible characters added after Unicode 3.2: a variation selector and a bidi control.
     for text in ["Ann\u{e0100}", "🦊\u{2067}", "\u{e000}🦊"] {
         assert_eq!(prepared(text), Err(BadJid::ForbiddenInResource), "{text:?}");
     }

@@ -1,8 +1,8 @@
-//! The parts of a JID, as shared texts in prepared form.
+//! The parts of a JID, as reference-counted strings in prepared form.
 
 use super::{BadJid, prep};
 
-/// Declares a type for a shared text in prepared form, with everything that map keys need.
+/// Declares a reference-counted string type in prepared form, with the traits that map keys need.
 macro_rules! canonical_text {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
@@ -39,7 +39,7 @@ macro_rules! canonical_text {
             }
         }
 
-        // A map with these keys can be asked with a plain text.
+        // Allows map lookups with a plain `&str`.
         impl std::borrow::Borrow<str> for $name {
             fn borrow(&self) -> &str {
                 &self.0
@@ -116,7 +116,7 @@ impl Domain {
     /// Prepares a domain: ASCII by UTS 46, in lower case, without a dot at the end.
     ///
     /// # Errors
-    /// The text is empty or no domain name.
+    /// The text is empty or not a domain name.
     pub fn parse(text: &str) -> Result<Self, BadJid> {
         Ok(Self(prep::domain(text)?.into()))
     }

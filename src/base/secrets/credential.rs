@@ -1,6 +1,7 @@
 //! The stored credential for one SCRAM mechanism (RFC 5802 §3).
 //!
-//! Salt and iterations can be those of another server, so that its accounts keep their passwords.
+//! The salt and iteration count may come from another server, so that migrated accounts keep their
+//! passwords.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -12,13 +13,13 @@ use subtle::ConstantTimeEq;
 
 use super::hash::ScramHash;
 
-/// The accepted lengths of a salt.
+/// The accepted salt lengths.
 const SALT: RangeInclusive<usize> = 1..=64;
 
-/// The accepted iterations. The maximum bounds the time of one login.
+/// The accepted iteration counts. The maximum bounds the duration of a login.
 const ITERATIONS: RangeInclusive<u32> = 1..=1_000_000;
 
-/// Salt, iterations and the two keys. They can check a password but do not reveal it.
+/// Salt, iteration count, `StoredKey` and `ServerKey`. They verify a password without revealing it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "Unchecked")]
 pub struct Credential {
@@ -28,22 +29,23 @@ pub struct Credential {
     bytes: Box<[u8]>,
 }
 
-/// Why parts are no credential.
+/// Why the parts do not form a valid credential.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadCredential {
     /// The salt is empty or longer than 64 bytes.
-    #[error("a salt has 1 to 64 bytes")]
+    #[error("the salt must be 1 to 64 bytes long")]
     Salt,
-    /// The iterations are zero or more than a million.
-    #[error("the iterations are 1 to 1000000")]
+    /// The iteration count is zero or more than a million.
+    #[error("the iteration count must be from 1 to 1000000")]
     Iterations,
-    /// The keys have the length of no hash.
-    #[error("each key has 20 bytes (SHA-1) or 32 bytes (SHA-256)")]
+    /// The key length matches no supported hash.
+    #[error("each key must be 20 bytes (SHA-1) or 32 bytes (SHA-256) long")]
     Keys,
 }
 
 impl Credential {
-    /// From the parts that another server has stored. The length of the keys says which hash it is.
+    /// Builds a credential from the parts that another server stored. The key length determines the
+    /// hash.
     ///
     /// # Errors
     /// A part is not valid.
@@ -71,13 +73,14 @@ impl Credential {
         Self::of_text(hash, &prepare(password), salt, iterations)
     }
 
-    /// Hashes a text as it is.
+    /// Hashes a string verbatim, without SASLprep.
     pub(super) fn of_text(hash: ScramHash, text: &str, salt: [u8; 16], iterations: u32) -> Self {
         let salted = hash.salted(text.as_bytes(), &salt, iterations);
         Self::of_salted(hash, &salted, salt, iterations)
     }
 
-    /// From the salted password (RFC 5802 §3), which only somebody with the password can make.
+    /// Builds a credential from `SaltedPassword` (RFC 5802 §3), which can only be computed from the
+    /// password.
     pub fn of_salted(hash: ScramHash, salted: &[u8], salt: [u8; 16], iterations: u32) -> Self {
         let (stored_key, server_key) = keys_of(hash, salted);
         let bytes = [&salt[..], &stored_key, &server_key].concat().into();
@@ -88,15 +91,15 @@ impl Credential {
         }
     }
 
-    /// The credential that is shown for an unknown user. It is always the same for a name, and no
-    /// password matches it. `secret` belongs to the cluster, so nobody else can tell such a
-    /// credential from a real one.
+    /// A decoy credential for an unknown user, to prevent user enumeration. It is stable for a
+    /// name, and no password matches it. `secret` is private to the cluster, so outsiders cannot
+    /// distinguish a decoy from a real credential.
     pub fn of_nobody(hash: ScramHash, name: &str, secret: &[u8], iterations: u32) -> Self {
         Self::unmatched(hash, name, secret, iterations, 16)
     }
 
-    /// The same with the hash, the iterations and the length of the salt of this one. Other servers
-    /// have longer salts than this one.
+    /// A decoy with the same hash, iteration count and salt length as this credential. Credentials
+    /// migrated from other servers have longer salts than Hearth's.
     pub(super) fn imitated(&self, name: &str, secret: &[u8]) -> Self {
         let (iterations, salt_size) = (self.iterations, self.salt_size);
         Self::unmatched(self.hash(), name, secret, iterations, salt_size)
@@ -132,7 +135,7 @@ impl Credential {
         }
     }
 
-    /// How often the password is hashed.
+    /// The PBKDF2 iteration count.
     pub fn iterations(&self) -> u32 {
         self.iterations
     }
@@ -141,12 +144,12 @@ impl Credential {
         self.bytes.split_at(self.salt_size.into()).0
     }
 
-    /// Checks the proof of a client.
+    /// `StoredKey`, which verifies the client's proof.
     pub fn stored_key(&self) -> &[u8] {
         self.keys().0
     }
 
-    /// Proves to a client that the server has its credential.
+    /// `ServerKey`, which proves to the client that the server has its credential.
     pub fn server_key(&self) -> &[u8] {
         self.keys().1
     }
@@ -162,8 +165,8 @@ impl Credential {
         self.text(password).is_some()
     }
 
-    /// The text that was hashed, if it is this password. Other servers, such as Openfire, hash it
-    /// without preparing it.
+    /// The form of `password` that matches this credential, if any: prepared or verbatim. Other
+    /// servers, such as Openfire, hash it without SASLprep.
     pub(super) fn text<'p>(&self, password: &'p str) -> Option<Cow<'p, str>> {
         let prepared = prepare(password);
         let as_it_is = (prepared != password).then_some(Cow::Borrowed(password));

@@ -1,4 +1,4 @@
-//! A secret that must be stored as text, such as the shared secret of the API.
+//! A secret that must be stored in plain text, such as the API's shared secret.
 
 use std::fmt;
 
@@ -6,13 +6,12 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-/// A secret text without `Display`. `Debug` prints a mask.
+/// A secret string without `Display`. `Debug` prints a mask.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Secret(String);
 
 impl Secret {
-    /// Wraps a text.
     pub fn new(text: impl Into<String>) -> Self {
         Self(text.into())
     }

@@ -15,7 +15,7 @@ fn xor(a: &[u8], b: &[u8]) -> Vec<u8> {
     a.iter().zip(b).map(|(a, b)| a ^ b).collect()
 }
 
-/// The credential of the password `pencil` must fit the example in the RFC.
+/// Checks the credential for the password `pencil` against an RFC test vector.
 fn fits(hash: ScramHash, salt: &str, auth: &str, proof: &str, signature: &str) {
     let salt = base64(salt);
     let salted = hash.salted(b"pencil", &salt, 4096);
@@ -97,7 +97,7 @@ fn passwords_are_prepared_and_prohibited_ones_still_work() {
     assert!(prohibited.verify("a\u{7}") && !prohibited.verify("a"));
 }
 
-/// A credential of a server that hashes passwords as they are.
+/// A credential from a server that hashes passwords without SASLprep.
 fn imported(text: &str) -> Credential {
     let (hash, salt) = (ScramHash::Sha1, [9; 24]);
     let salted = hash.salted(text.as_bytes(), &salt, 4096);

@@ -1,4 +1,4 @@
-//! Everything that is stored of an account's password: a credential for each SCRAM mechanism.
+//! An account's password verifier: one stored credential for each SCRAM mechanism.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 use super::credential::Credential;
 use super::hash::ScramHash;
 
-/// The default iterations, the minimum of RFC 7677. `sasl.scram-sha-1.iteration-count` changes it.
+/// The default iteration count, the minimum in RFC 7677. `sasl.scram-sha-1.iteration-count`
+/// overrides it.
 pub const DEFAULT_ITERATIONS: u32 = 4096;
 
-/// The accepted iterations for new passwords. Credentials of other servers may have fewer.
+/// The accepted iteration counts for new passwords. Credentials from other servers may have fewer.
 pub const ITERATIONS: RangeInclusive<u32> = DEFAULT_ITERATIONS..=1_000_000;
 
 /// Checks a password without storing it. There is at least one credential.
@@ -42,14 +43,14 @@ impl Verifier {
         }
     }
 
-    /// Hashes a password for both mechanisms. This takes milliseconds, so call it on the thread
-    /// pool for it.
+    /// Hashes a password for both mechanisms. This takes milliseconds, so call it on the hashing
+    /// thread pool.
     ///
-    /// Iterations outside [`ITERATIONS`] become the nearest valid number.
+    /// The iteration count is clamped to [`ITERATIONS`].
     pub fn derive(password: &str, salts: [[u8; 16]; 2], iterations: u32) -> Self {
         let iterations = bounded(iterations);
         let other = Credential::derive(ScramHash::Sha1, password, salts[0], iterations);
-        // Lets short tasks run that wait for a processor.
+        // Let short tasks that are waiting for a CPU run.
         std::thread::yield_now();
         let best = Credential::derive(ScramHash::Sha256, password, salts[1], iterations);
         Self {
@@ -58,18 +59,18 @@ impl Verifier {
         }
     }
 
-    /// Adds keys for SCRAM-SHA-256 to weaker ones, if this is their password.
+    /// Hash upgrade: adds a SCRAM-SHA-256 credential to a weaker one, if `password` matches.
     ///
-    /// They are made of the same text as the old keys. So a client that does not prepare its
-    /// password gets in with both.
+    /// The new credential is derived from the same form of the password as the old one, so a client
+    /// that skips SASLprep can log in with either.
     pub fn strengthened(&self, password: &str, salt: [u8; 16], iterations: u32) -> Option<Self> {
         let text = self.best.text(password)?;
         let better = Credential::of_text(ScramHash::Sha256, &text, salt, bounded(iterations));
         Some(Self::new(better, Some(self.best.clone())))
     }
 
-    /// What is shown for an unknown user: it looks like this one, which is somebody else's. See
-    /// [`Credential::of_nobody`].
+    /// A decoy for an unknown user, with the same shape as this real verifier. See
+    /// [`Credential::decoy`].
     pub fn imitated(&self, name: &str, secret: &[u8]) -> Self {
         let imitated = |one: &Credential| one.imitated(name, secret);
         Self {
@@ -79,7 +80,7 @@ impl Verifier {
     }
 
     /// A verifier for unknown users. No password matches, and the check takes as long as for an
-    /// account whose password has so many iterations.
+    /// account with this iteration count.
     pub fn nobody(iterations: u32) -> Self {
         let best = Credential::of_nobody(ScramHash::Sha256, "", &[], iterations);
         Self { best, other: None }
@@ -104,7 +105,7 @@ impl Verifier {
     }
 }
 
-/// The nearest number that new passwords can have.
+/// Clamps an iteration count to the range for new passwords.
 fn bounded(iterations: u32) -> u32 {
     iterations.clamp(*ITERATIONS.start(), *ITERATIONS.end())
 }

@@ -1,6 +1,6 @@
-//! Encrypts backups for the owners of age keys, and reads them again.
+//! Backup encryption and decryption with age.
 //!
-//! age is a format of its own, so that its tools can open a backup without Hearth.
+//! age is a standard format, so its tools can decrypt a backup without Hearth.
 
 use std::fs;
 use std::io::{self, BufReader, Read, Write};
@@ -22,16 +22,16 @@ const MAGIC: [&[u8]; 2] = [
 const PQ_RECIPIENT: &str = "age1pq1";
 const PQ_IDENTITY: &str = "AGE-SECRET-KEY-PQ-1";
 
-/// What is written here is encrypted, if it has recipients.
+/// A writer that encrypts if there are recipients.
 pub enum Output<W: Write> {
     Plain(W),
     Encrypted(StreamWriter<W>),
 }
 
-/// Reads the public keys of those who can open a backup.
+/// Parses the recipients' public keys.
 ///
 /// # Errors
-/// One of them is no such key.
+/// A key is not a supported age recipient.
 pub fn recipients(keys: &[String]) -> Result<Vec<Recipient>, Failure> {
     let read = |key: &String| {
         key.parse()
@@ -77,7 +77,7 @@ impl<W: Write> Output<W> {
         Ok(Self::Encrypted(encryptor.wrap_output(out)?))
     }
 
-    /// Writes the end.
+    /// Finishes the encrypted stream and returns the underlying writer.
     ///
     /// # Errors
     /// The output failed.
@@ -105,10 +105,10 @@ impl<W: Write> Write for Output<W> {
     }
 }
 
-/// What is in a file that may be encrypted. `identity` is a file with secret keys.
+/// Wraps `input` in a decryptor if it is encrypted. `identity` is a file with secret keys.
 ///
 /// # Errors
-/// There is no key for it, or it cannot be read.
+/// No key matches, or the input cannot be read.
 pub fn opened(
     mut input: impl Read + 'static,
     identity: Option<&Path>,
@@ -142,7 +142,7 @@ pub fn opened(
     }
 }
 
-/// Explains errors: the library cannot tell a change from a cut.
+/// Rewords read errors, since the library cannot distinguish tampering from truncation.
 struct Decrypted<R>(R);
 
 impl<R: Read> Read for Decrypted<R> {

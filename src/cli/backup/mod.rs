@@ -1,4 +1,4 @@
-//! `hearth backup`: writes everything that a running cluster has to a file, and checks such files.
+//! `hearth backup`: writes a backup of a running cluster to a file, and verifies backups.
 
 mod encryption;
 pub mod target;
@@ -30,12 +30,12 @@ const NICER: i32 = 19;
 pub const READ: Endpoint = get("/backup").own();
 pub const NOTE: Endpoint = post("/backup").own();
 
-/// Makes a backup of the whole cluster while it runs.
+/// Back up a running cluster.
 ///
-/// It has everything that was acknowledged before: accounts with the hashes of their passwords,
-/// all settings with the API secret, messages, and the audit log. So keep it safe, or encrypt it.
-/// What each node has for itself is not in it: hearth.toml, certificates, and the secret of the
-/// cluster.
+/// The backup contains every write acknowledged before it started: accounts with their password
+/// hashes, all settings including the API secret, messages, and the audit log. Store it securely,
+/// or encrypt it. It does not contain node-local files: hearth.toml, certificates and the cluster
+/// secret.
 ///
 /// If uploaded files are missing, the backup is still written, but the exit status is 7 and --keep
 /// deletes nothing.
@@ -44,13 +44,13 @@ pub const NOTE: Endpoint = post("/backup").own();
 pub struct Backup {
     #[command(subcommand)]
     other: Option<Command>,
-    /// The file to write; in a directory it gets a name with the time. - is standard output.
+    /// The file to write, a directory for a file with a timestamped name, or - for standard output.
     #[arg(value_name = "FILE", required = true)]
     file: Option<PathBuf>,
-    /// Encrypt it for the owner of this age key; can be repeated.
+    /// Encrypt the backup to this age public key; can be repeated.
     #[arg(long, value_name = "KEY")]
     recipient: Vec<String>,
-    /// Where FILE is a directory: delete older backups in it, but keep so many.
+    /// If FILE is a directory, keep this many backups in it and delete older ones.
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     #[command(flatten)]
@@ -61,7 +61,7 @@ pub struct Backup {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Read a whole backup, check it, and say what is in it.
+    /// Verify a backup and print a summary of its contents.
     Verify(Verify),
 }
 
@@ -73,7 +73,7 @@ struct Verify {
     output: Output,
 }
 
-/// A backup that is read.
+/// A backup file to read.
 #[derive(Args, Debug)]
 pub struct Source {
     /// The backup; - is standard input.
@@ -85,10 +85,10 @@ pub struct Source {
 }
 
 impl Source {
-    /// Opens it to be read and checked. `what` is done with it.
+    /// Opens the backup for reading and verification. `label` is shown in the progress line.
     ///
     /// # Errors
-    /// It is no backup, or not one for this release.
+    /// The file is not a backup, or this release cannot read it.
     pub fn open(&self, what: &'static str) -> Result<Inspection<impl Read + use<>>, Failure> {
         let named = |error: &dyn std::fmt::Display| self.named(error);
         let (file, size): (Box<dyn Read>, _) = match self.file == Path::new("-") {
@@ -105,7 +105,7 @@ impl Source {
         Ok(Inspection::new(reader.map_err(|error| named(&error))?))
     }
 
-    /// An error with the name of the file.
+    /// Prefixes an error with the file name.
     pub fn named(&self, error: &dyn std::fmt::Display) -> Failure {
         format!("{}: {error}", self.file.display()).into()
     }
@@ -127,14 +127,14 @@ impl Backup {
         }
         let recipients = encryption::recipients(&self.recipient)?;
         let client = self.place.client()?;
-        // The node may be on this machine, and serves others.
+        // Lower the priority, since the node may be serving clients on the same machine.
         let _ = setpriority_process(None, NICER);
         let out = encryption::Output::new(Target::open(file)?, &recipients)?;
         let answer = client.send(&question(READ, &path(READ, |_| None)?)?)?;
         let input = Progress::new(answer.success()?.reader(), "backing up", None);
         let out = RefCell::new(out);
         let mut inspection = Inspection::new(BackupReader::open(Copying { input, out: &out })?);
-        // Whatever is read here is written there, too. Only a backup that is good gets its name.
+        // Everything read here is also written out. Only a valid backup gets its final name.
         inspection.try_for_each(|record| record.map(drop))?;
         let missing = inspection.missing_files();
         let mut known = contents(inspection);
@@ -149,7 +149,7 @@ impl Backup {
         }
         let noted = client.send(&question(NOTE, &path(NOTE, |_| None)?)?);
         if let Err(error) = noted.and_then(super::client::Answer::success) {
-            eprintln!("hearth: the backup is complete, but the cluster cannot note it: {error}");
+            eprintln!("hearth: the backup is complete, but the cluster could not record it: {error}");
         }
         let Some(written) = written else {
             return Ok(());
@@ -184,7 +184,7 @@ pub fn incomplete(missing: usize) -> Failure {
     refusal(Status::Unwell, text)
 }
 
-/// Passes on what it reads, and writes the same.
+/// A reader that also writes everything it reads to `out`.
 struct Copying<'o, R, W> {
     input: R,
     out: &'o RefCell<W>,
@@ -200,7 +200,7 @@ impl<R: Read, W: Write> Read for Copying<'_, R, W> {
 
 type Fields = Vec<(&'static str, Value)>;
 
-/// What a backup says of itself, after all of it was read.
+/// The summary of a backup that has been read completely.
 fn contents(inspection: Inspection<impl Read>) -> Fields {
     let head = inspection.head().clone();
     let count = |name: &str| head.counts.get(name).copied().into();

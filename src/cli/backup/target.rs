@@ -1,6 +1,7 @@
-//! Where a backup is written to, or another download.
+//! The output file of a backup or another download.
 //!
-//! It gets its name only once it is complete, so nobody takes a half-written one for a whole.
+//! It is written under a temporary name and renamed when complete, so a partial file is never
+//! mistaken for a backup.
 
 use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, IsTerminal, Write};
@@ -13,26 +14,27 @@ use crate::actions::backup::{EXTENSION, file_name};
 use crate::base::clock::Timestamp;
 use crate::cli::{Failure, Status, refusal};
 
-/// The name of an unfinished backup in a directory. The next one replaces what a killed one left.
+/// The temporary name of a backup in a directory. The next backup overwrites one left by a killed
+/// run.
 const UNFINISHED: &str = ".hearth.unfinished";
 
-/// See the module. What is not finished is deleted.
+/// An output file that is deleted on drop unless it was finished.
 pub struct Target {
     file: File,
-    /// The file's present name and the one that it will get. `None` for what is no file, such as a
+    /// The temporary and the final path. `None` if the output is not a regular file, such as a
     /// pipe.
     names: Option<(PathBuf, PathBuf)>,
 }
 
 impl Target {
-    /// In a directory the file gets a name with the time.
+    /// If `path` is a directory, the file gets a timestamped name in it.
     ///
     /// # Errors
     /// The file cannot be created.
     pub fn open(path: &Path) -> Result<Self, Failure> {
         if path == Path::new("-") {
             if io::stdout().is_terminal() {
-                let text = "a backup is no text for a terminal; name a file, or use a pipe";
+                let text = "refusing to write a backup to a terminal; name a file, or use a pipe";
                 return Err(refusal(Status::Usage, text));
             }
             let stdout = rustix::io::dup(io::stdout())?;
@@ -50,13 +52,13 @@ impl Target {
                 let name = file_name(Timestamp::now());
                 (path.join(UNFINISHED), path.join(name))
             }
-            // To replace a device or a pipe would destroy it.
+            // Renaming over a device or a pipe would destroy it.
             Ok(found) if !found.is_file() => {
                 let file = OpenOptions::new().write(true).open(path)?;
                 return Ok(Self { file, names: None });
             }
             found => {
-                // Behind a link the file itself is replaced.
+                // Follow a symlink, so that its target is replaced.
                 let path = match found {
                     Ok(_) => fs::canonicalize(path)?,
                     Err(_) => path.to_owned(),
@@ -76,7 +78,7 @@ impl Target {
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
-                return Err(io::Error::other("another command writes it"));
+                return Err(io::Error::other("another process is writing this file"));
             }
             Err(TryLockError::Error(error)) => return Err(error),
         }
@@ -86,10 +88,10 @@ impl Target {
         Ok(Self { file, names })
     }
 
-    /// Gives the complete file its name, durably. Returns the name if there is one.
+    /// Syncs the file and renames it durably. Returns the final path if there is one.
     ///
     /// # Errors
-    /// The disk failed.
+    /// An I/O error occurred.
     pub fn finish(mut self) -> io::Result<Option<PathBuf>> {
         let Some((unfinished, path)) = &self.names else {
             return Ok(None);
@@ -128,11 +130,11 @@ fn folder(path: &Path) -> &Path {
     parent.unwrap_or(Path::new("."))
 }
 
-/// Deletes all backups in the directory of this one but the newest. Only those go that were named
-/// here.
+/// Deletes all but the newest `count` backups in the directory of `backup`. Only files with
+/// generated names are considered.
 ///
 /// # Errors
-/// The disk failed.
+/// An I/O error occurred.
 pub fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
     let mut all = Vec::new();
     for entry in fs::read_dir(folder(backup))? {
@@ -146,7 +148,7 @@ pub fn keep_newest(backup: &Path, count: usize) -> io::Result<()> {
     all.iter().take(old).try_for_each(fs::remove_file)
 }
 
-/// Whether [`file_name`] gives such names.
+/// Whether `name` has the format of [`file_name`].
 fn is_own_name(name: &str) -> bool {
     let is_like = |(found, wanted): (char, char)| match wanted {
         '0' => found.is_ascii_digit(),
@@ -177,7 +179,7 @@ mod tests {
         fs::write(&path, "the old one").unwrap();
         let mut target = Target::open(&path).unwrap();
         target.write_all(b"half").unwrap();
-        assert!(Target::open(&path).is_err(), "two write at once");
+        assert!(Target::open(&path).is_err(), "two concurrent writers");
         drop(target);
         assert_eq!(fs::read(&path).unwrap(), b"the old one");
         assert_eq!(names(dir.path()), ["b"]);

@@ -1,4 +1,4 @@
-//! One address of a cluster, and a connection to it.
+//! The address of a node, and an HTTP agent for it.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -14,13 +14,13 @@ use crate::http::trust;
 
 use super::unix::UnixConnector;
 
-/// How long a connection may take, so that the next address gets its turn.
+/// The connect timeout, after which the next address is tried.
 const CONNECT_TIME: Duration = Duration::from_secs(5);
 
 /// Where a node listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Address {
-    /// Such as `http://127.0.0.1:9090`, without a slash at the end.
+    /// A base URL such as `http://127.0.0.1:9090`, without a trailing slash.
     Url(String),
     /// The socket in the data directory of a node on this machine.
     Socket(PathBuf),
@@ -28,7 +28,7 @@ pub enum Address {
 
 impl Address {
     /// # Errors
-    /// The text is no URL of a node.
+    /// The text is not an HTTP or HTTPS URL.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let url = text.trim_end_matches('/');
         let uri: Option<Uri> = url.parse().ok();
@@ -42,7 +42,7 @@ impl Address {
         Ok(Self::Url(url.to_owned()))
     }
 
-    /// What the library is given for a path.
+    /// The URL of a path, for the HTTP library.
     pub fn url(&self, path: &str) -> String {
         match self {
             Self::Url(url) => format!("{url}{path}"),
@@ -50,7 +50,7 @@ impl Address {
         }
     }
 
-    /// What the user is told for a path.
+    /// The location of a path, for error messages.
     pub fn shown(&self, path: &str) -> String {
         match self {
             Self::Url(url) => format!("{url}{path}"),
@@ -58,7 +58,8 @@ impl Address {
         }
     }
 
-    /// A client for this address alone. `ca` has the certificates to trust instead of the system's.
+    /// An HTTP agent for this address. `ca` is a file of certificates to trust instead of the
+    /// system's.
     ///
     /// # Errors
     /// The certificates cannot be read.

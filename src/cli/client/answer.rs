@@ -1,4 +1,4 @@
-//! The answer of a node.
+//! A response from the API.
 
 use std::io::Read;
 
@@ -10,7 +10,7 @@ use ureq::http::{HeaderName, Response};
 use crate::cli::Failure;
 use crate::cli::failure::{Status, refusal};
 
-/// The longest answer that is read as a whole, in bytes. Lists are read piece by piece.
+/// The maximum size of a response that is buffered, in bytes. Lists are streamed.
 const WHOLE_MAX: u64 = 64 << 20;
 
 #[derive(Debug)]
@@ -26,10 +26,10 @@ impl Answer {
         value.to_str().ok().map(str::to_owned)
     }
 
-    /// The same answer, if it is a success.
+    /// Returns the response if its status is 2xx.
     ///
     /// # Errors
-    /// One line with the status and the message of the node.
+    /// A one-line error with the status and the node's message.
     pub fn success(self) -> Result<Self, Failure> {
         let status = self.status();
         if (200..=299).contains(&status) {
@@ -49,7 +49,7 @@ impl Answer {
     /// The whole body.
     ///
     /// # Errors
-    /// The connection broke, or the body is too long or no text.
+    /// The connection broke, or the body is too large or not UTF-8.
     pub fn text(mut self) -> Result<String, Failure> {
         let body = self.0.body_mut().with_config().limit(WHOLE_MAX);
         Ok(body.read_to_string()?)
@@ -58,18 +58,18 @@ impl Answer {
     /// The whole body, read as JSON.
     ///
     /// # Errors
-    /// As [`Answer::text`], or it is something else.
+    /// As [`Answer::text`], or the body is not the expected JSON.
     pub fn json<T: DeserializeOwned>(self) -> Result<T, Failure> {
         Ok(serde_json::from_str(&self.text()?)?)
     }
 
-    /// The body as it comes.
+    /// The body as a stream.
     pub fn reader(self) -> impl Read {
         self.0.into_body().into_reader()
     }
 }
 
-/// The message of the error entity, to be appended.
+/// The message of an error response, formatted as a suffix.
 fn said(body: &str) -> String {
     #[derive(Deserialize)]
     struct Entity {
@@ -80,7 +80,7 @@ fn said(body: &str) -> String {
         return String::new();
     };
     let about = resource.filter(|name| {
-        // Errors without words of their own name the path, which says nothing new.
+        // Generic errors name the request path as the resource, which adds nothing.
         !name.is_empty() && !name.starts_with('/') && !message.contains(name.as_str())
     });
     let about = about.map_or_else(String::new, |name| format!(" ({name})"));

@@ -1,6 +1,6 @@
-//! Asks a node, or the next one if that cannot answer.
+//! The HTTP client of the CLI, which fails over to the next node if one is unavailable.
 //!
-//! A write has an `Idempotency-Key`. So it is carried out once, however many nodes are asked.
+//! Every write has an `Idempotency-Key`, so it is executed once however many nodes it is sent to.
 
 mod address;
 mod answer;
@@ -25,31 +25,31 @@ pub use address::Address;
 pub use answer::Answer;
 
 const KEY: HeaderName = HeaderName::from_static("idempotency-key");
-/// The log index that a local read shows.
+/// The applied log index of a local read.
 const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 
-/// The parameter of a write that is only tried.
+/// The query parameter of a dry run.
 const DRY_RUN: &str = "dryRun=true";
 
-/// The nodes that can be asked, in order.
+/// A client for a list of nodes, which are tried in order.
 pub struct Client {
     nodes: Vec<(Address, Agent)>,
     /// The value of the `Authorization` header.
     authorization: Option<Secret>,
-    /// Whether writes are only tried.
+    /// Whether writes are sent as dry runs.
     tries: bool,
 }
 
-/// What a node is asked.
+/// A request to the API.
 #[derive(Clone, Debug)]
 pub struct Question {
     pub method: Method,
-    /// With the query.
+    /// The path, including the query string.
     pub path: String,
     pub body: Option<Body>,
-    /// The tag that the thing must still have.
+    /// The entity tag for `If-Match`.
     pub if_match: Option<String>,
-    /// How much longer than usual the answer may take.
+    /// Extra time allowed for the response, beyond the usual timeout.
     pub work: Duration,
 }
 
@@ -60,7 +60,7 @@ pub struct Body {
 }
 
 impl Body {
-    /// XML if it begins like it, else JSON.
+    /// Detects the content type: XML if the body starts like XML, otherwise JSON.
     pub fn of(bytes: Vec<u8>) -> Self {
         Self {
             content_type: format_of(&bytes).content_type(),
@@ -68,8 +68,8 @@ impl Body {
         }
     }
 
-    /// How much longer the answer may take. Before it a node hashes the passwords of all users that
-    /// the body describes.
+    /// Extra time allowed for the response, because the node first hashes the passwords of all
+    /// users in the body.
     fn work(&self) -> Duration {
         Duration::from_millis(self.bytes.len() as u64 / 4)
     }
@@ -86,7 +86,7 @@ impl Question {
         }
     }
 
-    /// Waits longer for the answer.
+    /// Allows extra time for the response.
     pub fn patient(self, work: Duration) -> Self {
         Self { work, ..self }
     }
@@ -99,7 +99,7 @@ impl Question {
         }
     }
 
-    /// The same with one more parameter.
+    /// A copy with one more query parameter.
     pub fn with(&self, parameter: &str) -> Self {
         let joint = if self.path.contains('?') { '&' } else { '?' };
         let path = format!("{}{joint}{parameter}", self.path);
@@ -116,7 +116,7 @@ impl Question {
 
 impl Client {
     /// # Errors
-    /// The certificates to trust cannot be read.
+    /// The CA certificates cannot be read.
     pub fn new(
         addresses: Vec<Address>,
         patience: Duration,
@@ -132,7 +132,7 @@ impl Client {
         })
     }
 
-    /// Only tries what it writes, if `tries`.
+    /// Sends writes as dry runs if `dry_run` is set.
     #[must_use]
     pub fn trying(self, tries: bool) -> Self {
         Self { tries, ..self }
@@ -148,10 +148,11 @@ impl Client {
         self.ask(&Question::new(Method::GET, path))
     }
 
-    /// A successful answer. A node on this machine that has lost the majority tells what it knows.
+    /// Sends a request and returns the response if it is successful. If a read over the Unix socket
+    /// fails for lack of a quorum, falls back to a local read.
     ///
     /// # Errors
-    /// No node can be reached, or it refuses.
+    /// No node can be reached, or the response is an error.
     pub fn ask(&self, question: &Question) -> Result<Answer, Failure> {
         let answer = self.send(question)?;
         let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
@@ -164,12 +165,12 @@ impl Client {
         };
         let index = known.header(APPLIED).unwrap_or_default();
         eprintln!(
-            "hearth: this node has no contact with a majority; it shows what it knew at log index {index}"
+            "hearth: this node cannot reach a quorum; showing its local state at log index {index}"
         );
         Ok(known)
     }
 
-    /// The first answer that is not 503, whatever it says; else the last one.
+    /// Returns the first response that is not 503, whatever its status; otherwise the last 503.
     ///
     /// # Errors
     /// No node can be reached.
@@ -228,7 +229,7 @@ impl Client {
     }
 }
 
-/// Waits longer for the answer if it takes work.
+/// Runs the request with its timeouts extended by `extra_time`.
 fn run(
     agent: &Agent,
     request: Request<impl AsSendBody>,
@@ -244,17 +245,17 @@ fn run(
     agent.run(request)
 }
 
-/// Whether the file of a socket belongs to somebody else.
+/// Whether the Unix socket's permissions denied access.
 fn is_denied(error: &ureq::Error) -> bool {
     matches!(error, ureq::Error::Io(error) if error.kind() == std::io::ErrorKind::PermissionDenied)
 }
 
-/// The error without the words of the HTTP library.
+/// Formats the error without the HTTP library's own wording.
 fn in_words(error: &ureq::Error) -> String {
     match error {
         ureq::Error::Io(error) => error.to_string(),
-        ureq::Error::Timeout(_) => "no answer in time".to_owned(),
-        ureq::Error::HostNotFound => "there is no such host".to_owned(),
+        ureq::Error::Timeout(_) => "timed out".to_owned(),
+        ureq::Error::HostNotFound => "host not found".to_owned(),
         other => other.to_string(),
     }
 }

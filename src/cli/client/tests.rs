@@ -12,7 +12,7 @@ use super::*;
 const HI: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nhi";
 const BUSY: &str = "HTTP/1.1 503 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
-/// Reads the head of a request and answers it.
+/// Reads the head of a request and sends `response`.
 fn serve(stream: impl std::io::Read + Write, answer: &str) -> Vec<String> {
     let mut stream = BufReader::new(stream);
     let mut head = Vec::new();
@@ -28,7 +28,7 @@ fn serve(stream: impl std::io::Read + Write, answer: &str) -> Vec<String> {
     head
 }
 
-/// Answers one request; gives its address, and the head that was sent to it.
+/// Serves one request. Returns the server's URL, and a handle that yields the request head.
 fn server(answer: &'static str) -> (String, JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/", listener.local_addr().unwrap());

@@ -1,6 +1,4 @@
-//! Carries HTTP over a Unix socket.
-//!
-//! The library speaks HTTP over anything that it gets as a transport.
+//! A ureq transport for HTTP over a Unix socket.
 
 use std::io::{self, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -11,7 +9,7 @@ use ureq::unversioned::transport::{
     Buffers, ConnectionDetails, Connector, Either, LazyBuffers, NextTimeout, Transport,
 };
 
-/// Connects to the socket, if there is one, whatever the URL says.
+/// Connects to the socket, if one is set, regardless of the URL.
 #[derive(Debug)]
 pub struct UnixConnector(pub Option<PathBuf>);
 
@@ -84,7 +82,7 @@ impl Transport for UnixTransport {
         Ok(amount > 0)
     }
 
-    /// Each connection serves one request: the next one costs nothing on the same machine.
+    /// Connections are not reused, since a new local one is cheap.
     fn is_open(&mut self) -> bool {
         false
     }

@@ -20,11 +20,11 @@ use super::verb::{Target, get};
 use super::{Failure, Status, refusal};
 
 pub const READ: Target = get("/export").own();
-/// The name of the file in a directory.
+/// The file name used when the target is a directory.
 const NAME: &str = "hearth.xml";
 
-/// Writes everything that another server can use: accounts with the hashes of their passwords,
-/// contacts, messages, groups, rooms and settings.
+/// Export everything that another server can use: accounts with their password hashes, rosters,
+/// messages, groups, rooms and settings.
 ///
 /// The format is XEP-0227, with extensions that only `hearth import` reads. Use --for to move to
 /// ejabberd or Prosody. An export contains password hashes and all messages, and without --for also
@@ -34,7 +34,7 @@ pub struct Export {
     /// The file to write; in a directory it is called hearth.xml [default: standard output].
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Write what this server can import. For Prosody, FILE is a new or empty directory.
+    /// Write the format that this server imports. For Prosody, FILE is a new or empty directory.
     #[arg(long = "for", value_name = "SERVER")]
     server: Option<Server>,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! Turns values of the API into text for people.
+//! Formats JSON values of the API as table cells.
 
 use chrono::{DateTime, SecondsFormat};
 use serde_json::Value;
@@ -6,7 +6,7 @@ use serde_json::Value;
 use crate::base::line::escaped;
 use crate::cli::arguments::SUBSCRIPTIONS;
 
-/// The text of a value. `key` is its name, which tells times from other numbers.
+/// Formats a value. Its field name, `key`, distinguishes timestamps from other numbers.
 pub fn text(key: &str, value: &Value) -> String {
     if let Some(words) = value.as_i64().and_then(|number| words(key, number)) {
         return words;
@@ -28,7 +28,7 @@ pub fn text(key: &str, value: &Value) -> String {
     }
 }
 
-/// What a number stands for: a time in UTC, or a word.
+/// Formats a number that is a timestamp (in UTC) or an enum value.
 fn words(key: &str, number: i64) -> Option<String> {
     let at = match key {
         "subscriptionType" => {
@@ -44,8 +44,7 @@ fn words(key: &str, number: i64) -> Option<String> {
     at.map(|at| at.to_rfc3339_opts(SecondsFormat::Secs, true))
 }
 
-/// The text without characters that would move the cursor, end the line or turn the text around:
-/// names are chosen by users.
+/// Escapes control and bidirectional formatting characters, because names are chosen by users.
 fn plain(text: &str) -> String {
     escaped(text.to_owned(), |c| {
         c.is_control()

@@ -1,4 +1,4 @@
-//! Reads the items of a list one by one, however many there are, and the fields of an object.
+//! Streaming JSON parsing: the items of a list of any length, and the fields of an object.
 
 use std::cell::RefCell;
 use std::io::Read;
@@ -10,10 +10,10 @@ use crate::cli::Failure;
 
 type Each<'e> = &'e mut dyn FnMut(&Value) -> Result<(), Failure>;
 
-/// Calls `each` for the items of a document: those of its lists, where it is an object.
+/// Calls `each` for every item of a JSON array, or of the arrays in a JSON object.
 ///
 /// # Errors
-/// That of `each`, or the document breaks off or is no JSON.
+/// `each` fails, or the document is truncated or not JSON.
 pub fn each_item(document: impl Read, each: Each<'_>) -> Result<(), Failure> {
     let failed = RefCell::new(None);
     let mut json = serde_json::Deserializer::from_reader(document);
@@ -31,7 +31,7 @@ pub fn each_item(document: impl Read, each: Each<'_>) -> Result<(), Failure> {
 /// The fields of an object, in their order.
 ///
 /// # Errors
-/// The document is no object.
+/// The document is not an object.
 pub fn fields_of(document: impl Read) -> Result<Vec<(String, Value)>, Failure> {
     let mut json = serde_json::Deserializer::from_reader(document);
     Ok(json.deserialize_map(Fields)?)
@@ -57,7 +57,7 @@ impl<'de> Visitor<'de> for Fields {
 
 struct Items<'e, 'f> {
     each: Each<'e>,
-    /// What `each` failed with, since the library carries only its own errors.
+    /// The error of `each`, kept here because serde propagates only its own error type.
     failed: &'f RefCell<Option<Failure>>,
 }
 

@@ -1,6 +1,6 @@
-//! Shows what a node answers: tables for people, tabs for programs, or the JSON of the API.
+//! Output formats: aligned tables on a terminal, tab-separated values in a pipe, or the API's JSON.
 //!
-//! Results go to standard output, and all else to standard error.
+//! Results go to standard output, and everything else to standard error.
 
 mod cell;
 mod items;
@@ -22,7 +22,7 @@ use table::{Reader, Table};
 
 #[derive(Args, Clone, Debug, Default)]
 pub struct Output {
-    /// Print the JSON of the API, or only these fields of it: --json=name,email.
+    /// Print the API's JSON, optionally only some fields: --json=name,email.
     #[arg(long, global = true, value_name = "FIELD,…", num_args = 0..=1, require_equals = true)]
     #[arg(
         default_missing_value = "",
@@ -30,7 +30,7 @@ pub struct Output {
         help_heading = "Output"
     )]
     json: Option<Vec<String>>,
-    /// Print only names, one on a line.
+    /// Print only names, one per line.
     #[arg(
         long,
         short,
@@ -42,20 +42,20 @@ pub struct Output {
 }
 
 impl Output {
-    /// Whether all but results is unwanted.
+    /// Whether `--quiet` is set.
     pub const fn is_quiet(&self) -> bool {
         self.quiet
     }
 
-    /// Whether people read the result.
+    /// Whether the output is human-readable, that is, neither `--json` nor `--quiet` is set.
     pub const fn is_for_people(&self) -> bool {
         self.json.is_none() && !self.quiet
     }
 
-    /// Prints a list while it comes. The first column has the names.
+    /// Prints a list as it is received. The first column holds the names.
     ///
     /// # Errors
-    /// The list breaks off, or nobody reads the output.
+    /// The list is truncated, or standard output is closed.
     pub fn list(&self, document: impl Read, columns: &[Column]) -> Result<(), Failure> {
         let mut out = stdout();
         match &self.json {
@@ -82,10 +82,10 @@ impl Output {
         Ok(table.finish()?)
     }
 
-    /// Prints one item of a list without an end.
+    /// Prints one item of an endless stream.
     ///
     /// # Errors
-    /// Nobody reads the output.
+    /// Standard output is closed.
     pub fn line(&self, item: &Value, columns: &[Column]) -> Result<(), Failure> {
         let mut out = io::stdout().lock();
         let mut cells = columns.iter().map(|(_, key)| text(key, &item[*key]));
@@ -99,10 +99,10 @@ impl Output {
         Ok(out.flush()?)
     }
 
-    /// Prints one thing, a field on each line.
+    /// Prints one object, with one field per line.
     ///
     /// # Errors
-    /// The answer is no JSON, or nobody reads the output.
+    /// The response is not JSON, or standard output is closed.
     pub fn record(&self, document: impl Read) -> Result<(), Failure> {
         let mut out = stdout();
         let fields = match &self.json {
@@ -131,10 +131,10 @@ impl Output {
         Ok(out.flush()?)
     }
 
-    /// Prints the answer as it is, and ends the last line.
+    /// Prints the response unchanged, followed by a newline.
     ///
     /// # Errors
-    /// The answer breaks off, or nobody reads the output.
+    /// The response is truncated, or standard output is closed.
     pub fn copy(&self, mut document: impl Read) -> Result<(), Failure> {
         let mut out = stdout();
         io::copy(&mut document, &mut out)?;

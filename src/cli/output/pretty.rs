@@ -1,14 +1,14 @@
-//! Indents JSON while it passes, so that a long list needs no memory.
+//! A streaming JSON pretty-printer, so that long lists are not buffered.
 
 use std::io::{self, Write};
 
-/// Writes JSON without white space as people like to read it. The order of keys stays.
+/// A writer that indents compact JSON and preserves the order of keys.
 pub struct Pretty<W> {
     out: W,
     depth: usize,
-    /// In a string, and whether the next character is escaped.
+    /// `Some` inside a string, with whether the next character is escaped.
     string: Option<bool>,
-    /// After an opening bracket whose content has not begun.
+    /// Whether the last byte was an opening bracket.
     opened: bool,
 }
 

@@ -1,25 +1,25 @@
-//! Prints rows: in aligned columns on a terminal, with tabs between them elsewhere.
+//! Prints rows as aligned columns on a terminal, and as tab-separated values elsewhere.
 
 use std::io::{self, Write};
 
-/// How many rows decide how wide the columns are. Later ones are printed as they come.
+/// The number of rows that determine the column widths. Later rows are streamed.
 const MEASURED: usize = 1000;
-/// The widest cell on a terminal, in characters.
+/// The maximum cell width on a terminal, in characters.
 const WIDEST: usize = 60;
 
-/// For whom something is printed.
+/// Where the output goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reader {
     /// A terminal, with or without colours.
     Person { colour: bool },
-    /// A file or another program: nothing is cut.
+    /// A file or a pipe: cells are never truncated.
     Program,
 }
 
 pub struct Table<W> {
     out: W,
     reader: Reader,
-    /// Rows that wait until the widths are known. The first is the head.
+    /// Rows buffered until the widths are known. The first is the header.
     held: Vec<Vec<String>>,
     widths: Option<Vec<usize>>,
 }
@@ -43,7 +43,7 @@ impl<W: Write> Table<W> {
         }
     }
 
-    /// Prints what waits.
+    /// Prints the buffered rows.
     pub fn finish(mut self) -> io::Result<()> {
         self.print()?;
         self.out.flush()

@@ -1,4 +1,4 @@
-//! `hearth room affiliation`: who owns a room, who belongs to it, and who may not enter.
+//! `hearth room affiliation`: a room's owners, admins, members and outcasts.
 
 use clap::ArgMatches;
 use serde_json::json;
@@ -14,14 +14,14 @@ const GROUP: &str = "/chatrooms/{roomName}/{affiliation}/group/{groupname}";
 
 pub const LIST: Verb = verb(
     "affiliation list",
-    "List those with an affiliation",
+    "List the JIDs with an affiliation",
     get(ALL),
 )
 .columns(&[("JID", "")]);
 
 pub const SET: Verb = verb(
     "affiliation set",
-    "Replace the list of those with an affiliation",
+    "Replace the list of JIDs with an affiliation",
     put(ALL),
 )
 .named(&["members"])
@@ -30,7 +30,7 @@ pub const SET: Verb = verb(
 
 pub const ADD: Verb = verb(
     "affiliation add",
-    "Give an affiliation to users or groups",
+    "Grant an affiliation to users or groups",
     post(ONE),
 )
 .also(&[post(ALL), post(GROUP)])
@@ -38,13 +38,13 @@ pub const ADD: Verb = verb(
 
 pub const REMOVE: Verb = verb(
     "affiliation remove",
-    "Take an affiliation from users or groups",
+    "Revoke an affiliation from users or groups",
     delete(ONE),
 )
 .also(&[delete(GROUP)])
 .for_each();
 
-/// The list in the body has the name of the one in the path.
+/// The list in the body must have the same name as the affiliation in the path.
 fn set(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let list = text(matches, "{affiliation}").unwrap_or_default();
     let path = path(verb.target, |id| text(matches, id))?;

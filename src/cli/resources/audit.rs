@@ -1,4 +1,4 @@
-//! `hearth audit`: who changed what.
+//! `hearth audit`: reads and verifies the audit log.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use crate::cli::shell::Shell;
 use crate::cli::verb::{Resource, Verb, get, verb};
 
 const LOG: &str = "/logs/security";
-/// How often new entries are asked for.
+/// How often `follow` polls for new entries.
 const ROUND: Duration = Duration::from_secs(2);
-/// How many entries one question brings.
+/// The number of entries fetched per request.
 const PAGE: usize = 1000;
 
 pub static AUDIT: Resource = Resource {
@@ -33,12 +33,12 @@ const COLUMNS: &[(&str, &str)] = &[
 
 static VERBS: &[Verb] = &[
     verb("list", "List entries, newest first", get(LOG)).columns(COLUMNS),
-    verb("follow", "Print new entries as they come", get(LOG))
+    verb("follow", "Print new entries as they are written", get(LOG))
         .columns(COLUMNS)
         .run(follow),
     verb(
         "verify",
-        "Check that nobody has changed the log; the exit status is 1 if somebody has",
+        "Verify the log's hash chain; the exit status is 1 if it was tampered with",
         get("/audit/verification").own(),
     )
     .run(verify),
@@ -53,11 +53,11 @@ fn verify(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     if !shell.output.is_for_people() {
         return shell.output.record(checked.to_string().as_bytes());
     }
-    let said = format!("nobody has changed the {} entries", checked["entries"]);
+    let said = format!("the hash chain of {} entries is intact", checked["entries"]);
     shell.output.copy(said.as_bytes())
 }
 
-/// Asks again and again. Entries have numbers, so none is missed and none comes twice.
+/// Polls for new entries, and uses their ids to print each only once.
 fn follow(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     let newest = |limit: usize| -> Result<Vec<Value>, Failure> {
         let path = path(verb.target, |_| None)? + &format!("?limit={limit}");

@@ -1,4 +1,4 @@
-//! `hearth cluster`: the nodes, and what is done with them.
+//! `hearth cluster`: cluster status and node operations.
 
 use clap::ArgMatches;
 use serde_json::Value;
@@ -13,7 +13,7 @@ use super::{next, status};
 
 pub static CLUSTER: Resource = Resource {
     name: "cluster",
-    about: "Show the state of a running cluster, or change it",
+    about: "Inspect and manage a running cluster",
     verbs: VERBS,
 };
 
@@ -44,7 +44,7 @@ static VERBS: &[Verb] = &[
     .columns(NODES),
     verb(
         "next",
-        "Say which node can be restarted now without an interruption",
+        "Show which node can be restarted next without downtime",
         OVERVIEW,
     )
     .columns(next::COLUMNS)
@@ -58,17 +58,17 @@ static VERBS: &[Verb] = &[
     .run(transfer),
     verb(
         "drain",
-        "Prepare a node for a stop: load balancers stop using it, and it gives up leadership",
+        "Prepare a node for shutdown: load balancers stop using it, and it gives up leadership",
         post("/cluster/drain").own(),
     ),
     verb(
         "undrain",
-        "Use a drained node again, without a restart",
+        "Return a drained node to service without a restart",
         delete("/cluster/drain").own(),
     ),
     verb(
         "remove",
-        "Remove a node from the cluster for good; move its data directory away afterwards",
+        "Remove a node from the cluster permanently; move its data directory away afterwards",
         delete("/cluster/nodes/{id}").own(),
     )
     .care(Care::AskPerson),

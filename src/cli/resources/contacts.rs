@@ -1,4 +1,4 @@
-//! `hearth contact`: the people in a user's contact list (roster).
+//! `hearth contact`: manages a user's roster.
 
 use clap::ArgMatches;
 use serde_json::Value;
@@ -13,7 +13,7 @@ const CONTACT: &str = "/users/{username}/roster/{rosterJid}";
 
 pub static CONTACTS: Resource = Resource {
     name: "contact",
-    about: "Manage the contacts of a user",
+    about: "Manage a user's roster (contact list)",
     verbs: VERBS,
 };
 
@@ -33,7 +33,7 @@ static VERBS: &[Verb] = &[
         .care(Care::Ask),
 ];
 
-/// The API has no way to read one contact, so this looks for it in the list.
+/// The API cannot fetch a single roster item, so this searches the whole roster.
 fn current(shell: &Shell, _: &Verb, matches: &ArgMatches) -> Result<Current, Failure> {
     let roster = get(ROSTER);
     let path = path(roster, |id| text(matches, id))?;
@@ -45,7 +45,7 @@ fn current(shell: &Shell, _: &Verb, matches: &ArgMatches) -> Result<Current, Fai
             .as_str()
             .is_some_and(|known| known.eq_ignore_ascii_case(&jid))
     });
-    let missing = || refusal(Status::NotFound, format!("{jid} is no contact"));
+    let missing = || refusal(Status::NotFound, format!("{jid} is not in the roster"));
     Ok(Current {
         value: found.cloned().ok_or_else(missing)?,
         tag: None,

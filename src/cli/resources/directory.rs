@@ -1,4 +1,4 @@
-//! `hearth directory`: people and groups that come from the company's directory.
+//! `hearth directory`: checks and syncs the LDAP directory.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,21 +13,21 @@ use crate::cli::{Failure, Status, prompt, refusal};
 
 pub static DIRECTORY: Resource = Resource {
     name: "directory",
-    about: "Check and renew what comes from the company's directory (LDAP)",
+    about: "Check and sync the LDAP directory",
     verbs: VERBS,
 };
 
 static VERBS: &[Verb] = &[
     verb(
         "check",
-        "Try the settings step by step, and say what is wrong",
+        "Test the LDAP settings step by step and report problems",
         post("/directory/check").own(),
     )
     .more(arguments)
     .run(check),
     verb(
         "renew",
-        "Take over what is new there now, and not only in some minutes",
+        "Sync users and groups now instead of waiting for the next periodic sync",
         post("/directory/renewal").own(),
     )
     .run(renew),
@@ -35,7 +35,7 @@ static VERBS: &[Verb] = &[
 
 const LOGIN: &str = "login";
 const PASSWORD_FILE: &str = "login-password-file";
-/// How long 100,000 people may take.
+/// Extra time for the response, enough to sync 100,000 users.
 const WORK: Duration = Duration::from_secs(600);
 
 fn arguments() -> Vec<Arg> {
@@ -43,13 +43,13 @@ fn arguments() -> Vec<Arg> {
         Arg::new(LOGIN)
             .long(LOGIN)
             .value_name("USER")
-            .help("Try whether this user can log in, too"),
+            .help("Also test a login as this user"),
         Arg::new(PASSWORD_FILE)
             .long(PASSWORD_FILE)
             .value_name("FILE")
             .requires(LOGIN)
             .value_parser(value_parser!(PathBuf))
-            .help("A file with the password of that user, - for standard input [default: ask]"),
+            .help("File with that user's password; - for standard input [default: prompt]"),
     ]
 }
 
@@ -71,7 +71,7 @@ fn check(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure
     }
     match answer["good"] == true {
         true => Ok(()),
-        // The last lines have said why.
+        // The printed steps already explain the failure.
         false => Err(refusal(Status::Unwell, "")),
     }
 }

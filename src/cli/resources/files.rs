@@ -1,17 +1,17 @@
-//! `hearth file`: what people have uploaded.
+//! `hearth file`: lists and deletes uploaded files.
 
 use crate::cli::verb::{Care, Resource, Verb, delete, get, verb};
 
 pub static FILES: Resource = Resource {
     name: "file",
-    about: "Show and remove files that people have uploaded",
+    about: "List and delete uploaded files",
     verbs: VERBS,
 };
 
 static VERBS: &[Verb] = &[
     verb(
         "list",
-        "List the files, the newest first",
+        "List files, newest first",
         get("/files").own(),
     )
     .columns(&[
@@ -24,7 +24,7 @@ static VERBS: &[Verb] = &[
     ]),
     verb(
         "delete",
-        "Remove files by their numbers",
+        "Delete files by id",
         delete("/files/{file}").own(),
     )
     .for_each()

@@ -36,13 +36,13 @@ static VERBS: &[Verb] = &[
             "sharedWithGroups",
         ])
         .form(Form::Changed(current)),
-    verb("delete", "Delete groups; their users stay", delete(GROUP))
+    verb("delete", "Delete groups; their members' accounts are kept", delete(GROUP))
         .for_each()
         .care(Care::Ask),
     verb("add", "Add users to a group", post(MEMBER))
         .named(&["{groupName}", "{username}"])
         .for_each(),
-    verb("remove", "Take users out of a group", delete(MEMBER))
+    verb("remove", "Remove users from a group", delete(MEMBER))
         .named(&["{groupName}", "{username}"])
         .for_each(),
 ];

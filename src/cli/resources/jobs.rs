@@ -1,4 +1,4 @@
-//! `hearth job`: many requests that are handed in at once.
+//! `hearth job`: submits and monitors bulk jobs.
 
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
@@ -25,7 +25,8 @@ const ONE: &str = "/jobs/{job}";
 const SHOW: Target = get(ONE).own();
 const FILE: &str = "lines";
 const DETACH: &str = "detach";
-/// The fields of the answer to a CSV list. People get them as text on standard error.
+/// The response fields specific to a CSV upload. Human-readable output prints them on standard
+/// error instead.
 const CSV_FIELDS: [&str; 9] = [
     "locked",
     "skipped",
@@ -37,12 +38,12 @@ const CSV_FIELDS: [&str; 9] = [
     "warnings",
     "sample",
 ];
-/// How often a job is looked at.
+/// How often a job's progress is polled.
 const ROUND: Duration = Duration::from_millis(500);
 
 pub static JOBS: Resource = Resource {
     name: "job",
-    about: "Hand in many requests at once, and see how far they are",
+    about: "Submit and monitor bulk jobs",
     verbs: VERBS,
 };
 
@@ -56,23 +57,23 @@ static VERBS: &[Verb] = &[
         ("BY", "by"),
         ("BEGUN", "begun"),
     ]),
-    verb("show", "Show how far a job is", SHOW),
+    verb("show", "Show a job's progress", SHOW),
     verb(
         "failures",
-        "List the lines of a job that failed",
+        "List a job's failed lines",
         get("/jobs/{job}/failures").own(),
     )
     .columns(FAILURES),
     verb(
         "create",
-        "Hand in a file with a request in JSON on each line, or a list of people in CSV",
+        "Submit a file with one JSON request per line, or a CSV list of users",
         post(ALL).own(),
     )
     .more(arguments)
     .run(create),
     verb(
         "stop",
-        "Stop a job, or forget one that is over",
+        "Stop a job, or delete a finished one",
         delete(ONE).own(),
     )
     .care(Care::AskPerson),
@@ -91,11 +92,11 @@ fn arguments() -> Vec<Arg> {
             .value_name("FILE")
             .required(true)
             .value_parser(value_parser!(PathBuf))
-            .help("The file; - for standard input"),
+            .help("The job file; - for standard input"),
         Arg::new(DETACH)
             .long(DETACH)
             .action(ArgAction::SetTrue)
-            .help("Do not wait until the job is over"),
+            .help("Do not wait for the job to finish"),
     ]
 }
 
@@ -164,7 +165,7 @@ fn is_json_lines(text: &str) -> Result<bool, String> {
     }
 }
 
-/// Waits until a job is over, and shows how far it is. Fields that only the upload's answer has are kept.
+/// Shows a job's progress until it ends. Fields that only the upload response has are kept.
 fn follow(shell: &Shell, job: &mut Value) -> Result<(), Failure> {
     let id = job["id"].as_str().unwrap_or_default().to_owned();
     let asked = question(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;

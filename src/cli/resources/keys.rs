@@ -1,4 +1,4 @@
-//! `hearth key`: API keys, which let programs do a part of what administrators can do.
+//! `hearth key`: scoped API keys.
 
 use clap::{Arg, ArgMatches, value_parser};
 use serde_json::{Map, Value, json};
@@ -16,16 +16,16 @@ const KEY: &str = "/keys/{name}";
 
 pub static API_KEYS: Resource = Resource {
     name: "key",
-    about: "Manage API keys: secrets for programs, with a part of the rights and an end",
+    about: "Manage scoped, expiring API keys",
     verbs: VERBS,
 };
 
 static VERBS: &[Verb] = &[
     verb("list", "List the API keys", get(KEYS).own()).columns(COLUMNS),
-    verb("show", "Show what a key can do", get(KEY).own()),
+    verb("show", "Show a key's permissions", get(KEY).own()),
     verb(
         "self",
-        "Show what the key of this context can do",
+        "Show the permissions of the key in use",
         get("/keys/self").own(),
     ),
     verb(
@@ -38,14 +38,14 @@ static VERBS: &[Verb] = &[
     .run(create),
     verb(
         "edit",
-        "Change what a key can do; what is not given stays",
+        "Change a key's permissions; omitted options keep their values",
         put(KEY).own(),
     )
     .more(arguments)
     .run(edit),
     verb(
         "rotate",
-        "Give a key another secret, and print it once",
+        "Rotate a key's secret, and print the new one once",
         post("/keys/{name}/rotate").own(),
     )
     .more(overlap)
@@ -74,14 +74,14 @@ fn arguments() -> Vec<Arg> {
             .long(REQUESTS)
             .value_name("N")
             .value_parser(value_parser!(u32))
-            .help("How many requests it has, at all nodes together [default: no limit]"),
+            .help("Rate limit: requests per window, across all nodes [default: no limit]"),
         Arg::new(SECONDS)
             .long(SECONDS)
             .value_name("N")
             .default_value("60")
             .requires(REQUESTS)
             .value_parser(value_parser!(u32))
-            .help("In how many seconds"),
+            .help("Length of the rate limit window, in seconds"),
     ];
     rights::options().into_iter().chain(rate).collect()
 }
@@ -92,11 +92,11 @@ fn overlap() -> Vec<Arg> {
         .value_name("SECONDS")
         .default_value("0")
         .value_parser(value_parser!(u64))
-        .help("For how long the old secret still counts");
+        .help("How long the old secret remains valid");
     vec![overlap]
 }
 
-/// Changes the rights in a body as the arguments say.
+/// Applies the permission and rate limit options to a request body.
 fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
     rights::change(body, matches);
     if let Some(requests) = matches.get_one::<u32>(REQUESTS) {
@@ -105,7 +105,7 @@ fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
     }
 }
 
-/// Sends a body. The answer may have a secret, which is printed alone.
+/// Sends a request body, and returns the response body unless the request is a PUT.
 fn send(
     shell: &Shell,
     (target, path): (Target, &str),
@@ -137,7 +137,7 @@ fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failur
     body.insert(rights::SCOPES.to_owned(), json!([]));
     change(&mut body, matches);
     if !body.contains_key(rights::EXPIRES) {
-        return Err("say when the key ends: --expires TIME, or --expires never".into());
+        return Err("an expiry is required: use --expires TIME, or --expires never".into());
     }
     let path = path(verb.target, |_| None)?;
     print(shell, send(shell, (verb.target, &path), body.into(), None)?)

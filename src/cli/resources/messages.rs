@@ -1,24 +1,24 @@
-//! `hearth message`: messages to everybody, and those that wait for a user.
+//! `hearth message`: announcements and offline message counts.
 
 use crate::cli::verb::{Care, Resource, Verb, get, post, verb};
 
 pub static MESSAGES: Resource = Resource {
     name: "message",
-    about: "Send announcements, and count waiting messages",
+    about: "Send announcements, and count offline messages",
     verbs: VERBS,
 };
 
 static VERBS: &[Verb] = &[
     verb(
         "announce",
-        "Send a message to everybody who is connected",
+        "Send a message to all connected users",
         post("/messages/users"),
     )
     .named(&["body"])
     .care(Care::Ask),
     verb(
         "unread",
-        "Count the messages that wait for a user, given by JID",
+        "Count the offline messages of a user, given by JID",
         get("/archive/messages/unread/{jid}"),
     ),
 ];

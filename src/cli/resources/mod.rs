@@ -1,4 +1,4 @@
-//! The commands that call the API, with one file for each kind of thing.
+//! The commands that call the API, with one module for each kind of resource.
 
 mod affiliations;
 mod audit;
@@ -29,7 +29,7 @@ mod webhooks;
 
 use super::verb::Resource;
 
-/// All of them, in the order of the help.
+/// All resources, in the order of the help.
 pub static RESOURCES: &[&Resource] = &[
     &users::USERS,
     &groups::GROUPS,

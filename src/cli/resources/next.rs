@@ -1,6 +1,6 @@
-//! `hearth cluster next`: finds the node that can be restarted now.
+//! `hearth cluster next`: finds the node that can safely be restarted now.
 //!
-//! A script that restarts all nodes, one after another, needs nothing else.
+//! This is all that a rolling restart script needs.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ use crate::cli::verb::{Column, Verb};
 use crate::cli::{Failure, Status, refusal, time};
 use crate::cluster::restart::{self, Candidate, Obstacle};
 
-/// How often the cluster is looked at.
+/// How often the cluster is polled.
 const ROUND: Duration = Duration::from_millis(500);
 const WAIT: &str = "wait";
 const BEFORE: &str = "before";
@@ -28,13 +28,13 @@ pub fn arguments() -> Vec<Arg> {
         .require_equals(true)
         .default_missing_value("600")
         .value_parser(value_parser!(u64))
-        .help("Wait until a node can be restarted, for 10 minutes at most or as long as is said");
+        .help("Wait until a node can be restarted, for at most SECONDS [default: 600]");
     let before = Arg::new(BEFORE)
         .long("started-before")
         .value_name("TIME")
         .action(ArgAction::Set)
         .value_parser(time::seconds)
-        .help("Only nodes that have not started since; the exit status is 3 when there is none");
+        .help("Consider only nodes started before TIME; the exit status is 3 if there are none");
     vec![wait, before]
 }
 
@@ -60,7 +60,7 @@ pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failu
                 return Err(refusal(Status::NotFound, text));
             }
             Ok(Choice::NotNow(why)) => refusal(Status::Unavailable, why),
-            // The node that is asked may be the one that restarts.
+            // The node being queried may be the one that is restarting.
             Err(error) => error,
         };
         if since.elapsed() >= Duration::from_secs(wait) {
@@ -77,7 +77,7 @@ enum Choice {
     NotNow(String),
 }
 
-/// The next node, unless it is done.
+/// Chooses the next node to restart, unless all have started since `before`.
 fn choose(overview: &Value, before: Option<i64>) -> Choice {
     let nodes = overview["nodes"]
         .as_array()

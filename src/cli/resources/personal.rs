@@ -1,4 +1,4 @@
-//! `hearth user export` and `hearth user erase`: what the server has of a person.
+//! `hearth user export` and `hearth user erase`: export and erasure of a user's personal data.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,15 +16,15 @@ use crate::cli::shell::Shell;
 use crate::cli::verb::{Target, Verb, get};
 
 const FILE: &str = "file";
-/// What there is to erase.
+/// The endpoint that previews an erasure.
 pub const BELONGINGS: Target = get("/users/{username}/erasure").own();
-/// How much longer an erasure may take than other requests. It reads all messages of the person.
+/// Extra time for an erasure, which reads all of the user's messages.
 const PATIENCE: Duration = Duration::from_secs(3600);
 
 pub fn file() -> Vec<Arg> {
     let file = Arg::new(FILE).value_name("FILE");
     let about =
-        "The file to write; in a directory it gets the name of the user [default: standard output]";
+        "The file to write; in a directory it is named after the user [default: standard output]";
     vec![file.value_parser(value_parser!(PathBuf)).help(about)]
 }
 
@@ -49,7 +49,7 @@ pub fn export(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Fa
     Ok(())
 }
 
-/// Shows what will be gone, and asks.
+/// Shows what will be erased, asks for confirmation, and erases it.
 pub fn erase(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     let patiently = |target: Target| -> Result<_, Failure> {
         let path = path(target, |id| text(matches, id))?;

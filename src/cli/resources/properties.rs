@@ -1,4 +1,4 @@
-//! `hearth property`: settings that all nodes share.
+//! `hearth property`: cluster-wide system properties.
 
 use std::path::Path;
 
@@ -26,7 +26,7 @@ static VERBS: &[Verb] = &[
     verb("get", "Print the value of a property", get(PROPERTY)).run(value),
     verb(
         "set",
-        "Set a property; the value - is read from standard input, for secrets",
+        "Set a property; use - as the value to read a secret from standard input",
         post(PROPERTIES),
     )
     .named(&["key", "value"])
@@ -35,7 +35,7 @@ static VERBS: &[Verb] = &[
     .run(set),
     verb(
         "delete",
-        "Delete properties, and all whose key begins with theirs and a dot",
+        "Delete properties, including their children (KEY.*)",
         delete(PROPERTY),
     )
     .for_each()

@@ -1,4 +1,4 @@
-//! `hearth pubsub`: what users and programs have published.
+//! `hearth pubsub`: inspects and removes PubSub and PEP nodes and items.
 
 use crate::cli::verb::{Care, Resource, Verb, delete, get, verb};
 
@@ -7,7 +7,7 @@ const ITEM: &str = "/pubsub/{owner}/{node}/{item}";
 
 pub static PUBSUB: Resource = Resource {
     name: "pubsub",
-    about: "Show and remove what is published: bookmarks, avatars, keys and more",
+    about: "Inspect and remove PubSub and PEP data: bookmarks, avatars, keys and more",
     verbs: VERBS,
 };
 
@@ -33,7 +33,7 @@ static VERBS: &[Verb] = &[
     verb("show", "Show an item with its payload", get(ITEM).own()),
     verb(
         "delete",
-        "Remove nodes with everything in them",
+        "Delete nodes with all their items",
         delete(NODE).own(),
     )
     .for_each()

@@ -1,4 +1,5 @@
-//! `hearth user appoint` and its like: who may administer, and what. API keys have the same options.
+//! The `hearth user` commands that grant, revoke and list permissions. API keys share their
+//! options.
 
 use clap::{Arg, ArgAction, ArgMatches};
 use serde_json::{Map, Value};
@@ -18,7 +19,7 @@ const NEVER: &str = "never";
 
 pub const LIST: Verb = verb(
     "rights",
-    "List administrators and assistants, with what they can do",
+    "List administrators and delegated administrators with their permissions",
     get("/rights").own(),
 )
 .columns(&[
@@ -31,7 +32,7 @@ pub const LIST: Verb = verb(
 
 pub const APPOINT: Verb = verb(
     "appoint",
-    "Make a user an administrator, or an assistant who can do only what --scope names",
+    "Make a user an administrator, or a delegated administrator limited to --scope",
     put(RIGHTS).own(),
 )
 .more(arguments)
@@ -39,12 +40,12 @@ pub const APPOINT: Verb = verb(
 
 pub const DISMISS: Verb = verb(
     "dismiss",
-    "Take the rights of an administrator or assistant from users",
+    "Revoke the administrative permissions of users",
     delete(RIGHTS).own(),
 )
 .for_each();
 
-/// The options that say what somebody can do, for how long and from where.
+/// The options for scopes, expiry and allowed addresses.
 pub fn options() -> [Arg; 3] {
     let list = |id, long, value| {
         Arg::new(id)
@@ -54,12 +55,12 @@ pub fn options() -> [Arg; 3] {
             .action(ArgAction::Append)
     };
     [
-        list(SCOPES, "scope", "SCOPE").help("What is allowed, such as users:read or rooms:write"),
+        list(SCOPES, "scope", "SCOPE").help("Scopes to grant, such as users:read or rooms:write"),
         Arg::new(EXPIRES)
             .long(EXPIRES)
             .value_name("TIME")
-            .help("When that ends, such as 2027-03-01T00:00:00Z, or never"),
-        list(ADDRESSES, "address", "ADDRESS").help("From where [default: anywhere]"),
+            .help("Expiry time, such as 2027-03-01T00:00:00Z, or never"),
+        list(ADDRESSES, "address", "ADDRESS").help("Allowed IP addresses or ranges [default: anywhere]"),
     ]
 }
 
@@ -69,11 +70,11 @@ fn arguments() -> Vec<Arg> {
         .action(ArgAction::SetTrue)
         .required_unless_present(SCOPES)
         .conflicts_with(SCOPES)
-        .help("Allow everything");
+        .help("Grant full administrator access");
     std::iter::once(administrator).chain(options()).collect()
 }
 
-/// Changes the rights in a body as the options say.
+/// Applies the permission options to a request body.
 pub fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
     for list in [SCOPES, ADDRESSES] {
         let given = texts(matches, list);

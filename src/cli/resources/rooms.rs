@@ -1,4 +1,4 @@
-//! `hearth room`: chat rooms, and who is in them.
+//! `hearth room`: chat rooms and their occupants.
 
 use clap::ArgMatches;
 
@@ -19,7 +19,8 @@ pub static CHAT_ROOMS: Resource = Resource {
     verbs: VERBS,
 };
 
-/// What clients get when they make a room. The defaults of the API make one that nobody finds.
+/// The settings of a room that a client creates. The API's defaults would make a hidden, temporary
+/// room.
 const NEW: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
 "broadcastPresenceRoles": ["moderator", "participant", "visitor"]}"#;
 
@@ -35,7 +36,7 @@ static VERBS: &[Verb] = &[
     verb("show", "Show a room", get(ROOM)).also(&[get(BULK)]),
     verb(
         "create",
-        "Create a room that all can find and that stays, unless you say otherwise",
+        "Create a room, public and persistent by default",
         post(ROOMS),
     )
     .named(&["roomName"])
@@ -43,7 +44,7 @@ static VERBS: &[Verb] = &[
     .run(create),
     verb(
         "create-many",
-        "Create or replace the rooms of a file",
+        "Create or replace the rooms listed in a file",
         post(BULK),
     )
     .columns(&[
@@ -64,13 +65,13 @@ static VERBS: &[Verb] = &[
     .care(Care::Confirm),
     verb(
         "occupants",
-        "List who is in a room",
+        "List the occupants of a room",
         get("/chatrooms/{roomName}/occupants"),
     )
     .columns(OCCUPANTS),
     verb(
         "participants",
-        "List who is in a room with the role participant",
+        "List the occupants with the participant role",
         get("/chatrooms/{roomName}/participants"),
     )
     .columns(&[
@@ -80,7 +81,7 @@ static VERBS: &[Verb] = &[
     ]),
     verb(
         "history",
-        "Show what was said lately",
+        "Show a room's recent messages",
         get("/chatrooms/{roomName}/chathistory"),
     )
     .columns(&[
@@ -108,7 +109,7 @@ const OCCUPANTS: &[(&str, &str)] = &[
     ("AFFILIATION", "affiliation"),
 ];
 
-/// The API replaces a room that is there. A person who says `create` does not expect that.
+/// Fails if the room exists. The API would replace it, which nobody expects of `create`.
 fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
     if let Some(name) = text(matches, "roomName") {
         let service = text(matches, "?servicename");

@@ -1,4 +1,4 @@
-//! `hearth service`: the addresses below which chat rooms are.
+//! `hearth service`: chat (MUC) services, the domains that host rooms.
 
 use crate::cli::verb::{Resource, Verb, get, post, verb};
 

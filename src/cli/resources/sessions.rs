@@ -1,4 +1,4 @@
-//! `hearth session`: clients that are connected.
+//! `hearth session`: lists and closes client sessions.
 
 use clap::ArgMatches;
 
@@ -11,12 +11,12 @@ const OF_USER: &str = "/sessions/{username}";
 
 pub static SESSIONS: Resource = Resource {
     name: "session",
-    about: "Show and end the sessions of XMPP clients",
+    about: "List and close the sessions of XMPP clients",
     verbs: VERBS,
 };
 
 static VERBS: &[Verb] = &[
-    verb("list", "List the sessions at all nodes", get("/sessions")).columns(COLUMNS),
+    verb("list", "List the sessions on all nodes", get("/sessions")).columns(COLUMNS),
     verb(
         "show",
         "List the available sessions of a user",
@@ -30,7 +30,7 @@ static VERBS: &[Verb] = &[
     ),
     verb(
         "end",
-        "End all sessions of users, or one by its full JID",
+        "Close all sessions of users, or one by its full JID",
         delete(OF_USER),
     )
     .also(&[ONE])

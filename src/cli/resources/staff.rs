@@ -1,4 +1,4 @@
-//! `hearth user import`: makes the users as a list says.
+//! `hearth user import`: creates and updates users from a CSV file.
 
 use std::fs::OpenOptions;
 use std::io::{IsTerminal, Write};
@@ -24,7 +24,7 @@ const PASSWORDS: &str = "passwords";
 
 pub const IMPORT: Verb = verb(
     "import",
-    "Create and change users as a list in CSV says, after a preview",
+    "Create and update users from a CSV file, after a preview",
     post("/users").own(),
 )
 .care(Care::Ask)
@@ -40,9 +40,9 @@ fn arguments() -> Vec<Arg> {
     vec![
         file(FILE)
             .required(true)
-            .help("The list, as a spreadsheet saves it; - for standard input"),
+            .help("The CSV file; - for standard input"),
         file(PASSWORDS).long(PASSWORDS).help(
-            "Where the passwords go that are made up for new users [default: a new file here]",
+            "File for the passwords generated for new users [default: a new file in the current directory]",
         ),
     ]
 }
@@ -126,8 +126,8 @@ pub fn read(
     Ok(staff)
 }
 
-/// Writes passwords to a file that only the caller can read. It never replaces another one, which may
-/// have the only copy of other passwords.
+/// Writes passwords to a file that only the caller can read. It never overwrites a file, which
+/// might hold the only copy of other passwords.
 fn keep(file: Option<&PathBuf>, passwords: &str) -> Result<PathBuf, Failure> {
     let stamp = Timestamp::now().to_stamp();
     let second = stamp.split('.').next().unwrap_or_default().replace(':', "");

@@ -24,7 +24,7 @@ pub fn run(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
     // A closed pipe must not hide the exit code.
     match is_healthy {
         true => shown,
-        // The first line has said why.
+        // The summary line already explains the failure.
         false => Err(refusal(Status::Unwell, "")),
     }
 }
@@ -68,7 +68,7 @@ fn health(overview: &Value) -> (bool, String) {
     (health["healthy"] == true, summary)
 }
 
-/// A node of an older release runs no health checks, but its answer is enough for some.
+/// A node of an older release runs no health checks, but some can be derived from its response.
 fn verdict_for_older_release(overview: &Value) -> Verdict {
     let nodes = overview["nodes"].as_array();
     let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
@@ -109,7 +109,7 @@ fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(
         .list(overview["nodes"].to_string().as_bytes(), verb.columns)
 }
 
-/// The format that is written, and what keeps the cluster from the next.
+/// The current storage format, and what blocks the upgrade to the next.
 fn format_line(overview: &Value) -> String {
     let (now, next) = (text("", &overview["format"]), &overview["nextFormat"]);
     let Some(format) = next["format"].as_u64() else {
@@ -125,7 +125,7 @@ fn format_line(overview: &Value) -> String {
     }
 }
 
-/// Compares the checksums of the nodes that answered.
+/// Compares the checksums of the nodes that responded.
 fn sameness(nodes: &Value) -> String {
     let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
     let sums = nodes.iter().map(|node| node["checksum"]["value"].as_str());

@@ -1,4 +1,4 @@
-//! Every endpoint has its command, so that nobody needs to write requests by hand.
+//! Checks that every API endpoint has a command.
 
 use clap::ValueEnum;
 
@@ -8,7 +8,7 @@ use crate::cli::{backup, export, import, watch};
 
 use super::RESOURCES;
 
-/// What is best read as it is, with `hearth api`.
+/// The OpenAPI documents, which are fetched with `hearth api`.
 const DOCUMENTS: [Target; 4] = [
     get("/openapi.json"),
     get("/openapi.yaml"),

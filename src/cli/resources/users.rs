@@ -34,7 +34,7 @@ static VERBS: &[Verb] = &[
     verb("edit", "Change a user", put(USER))
         .only(&["name", "email", "properties"])
         .form(Form::Changed(current)),
-    verb("rename", "Give a user another name", put(USER))
+    verb("rename", "Rename a user", put(USER))
         .named(&["{username}", "username"])
         .only(&["username"])
         .form(Form::Changed(current)),
@@ -44,21 +44,21 @@ static VERBS: &[Verb] = &[
         .form(Form::Changed(current)),
     verb(
         "delete",
-        "Delete users and all that is theirs",
+        "Delete users and their data",
         delete(USER),
     )
     .for_each()
     .care(Care::Confirm),
     verb(
         "export",
-        "Write all that is stored about a user, as XML (XEP-0227)",
+        "Export all of a user's stored data as XML (XEP-0227)",
         get("/users/{username}/export").own(),
     )
     .more(personal::file)
     .run(personal::export),
     verb(
         "erase",
-        "Erase a user, with messages that nobody else has",
+        "Erase a user, including the messages that no other user has",
         post("/users/{username}/erasure").own(),
     )
     .also(&[personal::BELONGINGS])
@@ -66,13 +66,13 @@ static VERBS: &[Verb] = &[
     .run(personal::erase),
     verb(
         "lock",
-        "Lock users out, and end their sessions",
+        "Lock users out, and close their sessions",
         post("/lockouts/{username}"),
     )
     .for_each(),
     verb(
         "unlock",
-        "Let users in again",
+        "Unlock users",
         delete("/lockouts/{username}"),
     )
     .for_each(),
@@ -85,7 +85,7 @@ static VERBS: &[Verb] = &[
     .care(Care::Ask),
     verb(
         "devices",
-        "List the devices with which a user has logged in",
+        "List the devices that a user has logged in from",
         get(DEVICES).own(),
     )
     .columns(&[
@@ -98,13 +98,13 @@ static VERBS: &[Verb] = &[
     ]),
     verb(
         "end-device",
-        "End devices of a user: their sessions end, and they need the password again",
+        "Revoke devices of a user: their sessions are closed, and they need the password again",
         delete("/users/{username}/devices/{id}").own(),
     )
     .for_each(),
     verb(
         "end-devices",
-        "End all devices of users",
+        "Revoke all devices of users",
         delete(DEVICES).own(),
     )
     .for_each(),
@@ -112,7 +112,7 @@ static VERBS: &[Verb] = &[
     verb("join", "Add a user to groups", post(GROUPS))
         .named(&["groupnames"])
         .also(&[post(ONE_GROUP)]),
-    verb("leave", "Take a user out of groups", delete(GROUPS)).named(&["groupnames"]),
+    verb("leave", "Remove a user from groups", delete(GROUPS)).named(&["groupnames"]),
     rights::LIST,
     rights::APPOINT,
     rights::DISMISS,

@@ -1,4 +1,4 @@
-//! `hearth vcard`: what users tell about themselves, in XML.
+//! `hearth vcard`: users' vCards, in XML.
 
 use crate::cli::verb::{Care, Resource, Verb, delete, get, put, verb};
 

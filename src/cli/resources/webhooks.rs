@@ -1,4 +1,4 @@
-//! `hearth webhook`: addresses that are told what changes.
+//! `hearth webhook`: manages webhooks.
 
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ const ONE: &str = "/webhooks/{webhook}";
 
 pub static WEBHOOKS: Resource = Resource {
     name: "webhook",
-    about: "Manage webhooks: addresses that are told what changes",
+    about: "Manage webhooks, which push change events to a URL",
     verbs: VERBS,
 };
 
@@ -39,14 +39,14 @@ static VERBS: &[Verb] = &[
     .run(create),
     verb(
         "edit",
-        "Change a webhook, and switch it on again",
+        "Change a webhook, and re-enable it",
         put(ONE).own(),
     )
     .more(changes)
     .run(edit),
     verb(
         "rotate",
-        "Give a webhook another secret, and print it once",
+        "Rotate a webhook's secret, and print the new one once",
         post("/webhooks/{webhook}/rotate").own(),
     )
     .more(overlap)
@@ -77,11 +77,11 @@ fn types() -> Vec<Arg> {
         .long(TYPES)
         .value_name("TYPE,…")
         .value_delimiter(',')
-        .help("What it is told, such as users,groups [default: everything you can read]");
+        .help("Event types to deliver, such as users,groups [default: everything you can read]");
     let after = Arg::new(AFTER)
         .long(AFTER)
         .value_name("POSITION")
-        .help("Tell what came after this position [default: what comes from now on]");
+        .help("Deliver events after this feed position [default: now]");
     let authorization = Arg::new(AUTHORIZATION_FILE)
         .long(AUTHORIZATION_FILE)
         .value_name("FILE")
@@ -94,7 +94,7 @@ fn changes() -> Vec<Arg> {
     let url = Arg::new(URL)
         .long(URL)
         .value_name(URL_HEAD)
-        .help("The new address");
+        .help("The new URL");
     let remove = Arg::new(NO_AUTHORIZATION)
         .long(NO_AUTHORIZATION)
         .action(ArgAction::SetTrue)
@@ -112,11 +112,11 @@ fn overlap() -> Vec<Arg> {
         .value_name("SECONDS")
         .default_value("86400")
         .value_parser(value_parser!(u64))
-        .help("For how long deliveries are signed with the old secret, too");
+        .help("How long deliveries are also signed with the old secret");
     vec![overlap]
 }
 
-/// Changes a body as the arguments say.
+/// Applies the options to a request body.
 fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
     for field in [URL, AFTER] {
         if let Some(text) = text(matches, field) {
@@ -151,7 +151,7 @@ fn send(shell: &Shell, (target, path): (Target, &str), body: Value) -> Result<Va
     }
 }
 
-/// People who create a webhook need its secret; programs also get its number.
+/// Prints only the secret in human-readable output, and otherwise the whole response with the id.
 fn print(shell: &Shell, answer: &Value) -> Result<(), Failure> {
     if !shell.output.is_for_people() {
         return shell.output.record(answer.to_string().as_bytes());

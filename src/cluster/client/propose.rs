@@ -11,10 +11,10 @@ use crate::state::budget::{Budget, Cost};
 use crate::state::encoding::DecodeError;
 use crate::state::{LogEntry, Outcome, Proposal, Reply};
 
-/// After that the caller gets an error and may retry.
+/// After this timeout the caller gets an error and may retry.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Clones are handles to the same log.
+/// Submits proposals to the Raft log. Clones share the same log.
 #[derive(Clone)]
 pub struct Proposer<G = OpenraftGroup> {
     group: G,
@@ -22,15 +22,15 @@ pub struct Proposer<G = OpenraftGroup> {
 }
 
 impl<G: RaftClient> Proposer<G> {
-    /// `views` has the outcomes of what this node has applied.
+    /// Outcomes of locally applied proposals are read from `views`.
     pub fn new(group: G, views: Views) -> Self {
         Self { group, views }
     }
 
-    /// [`Proposer::propose_within`] the budget of a client.
+    /// Calls [`Proposer::propose_within`] with the client budget.
     ///
     /// # Errors
-    /// As there.
+    /// See [`Proposer::propose_within`].
     pub async fn propose(&self, proposal: Proposal) -> Result<Outcome, Unavailable> {
         self.propose_within(Budget::CLIENT, proposal).await
     }
@@ -48,7 +48,8 @@ impl<G: RaftClient> Proposer<G> {
     ) -> Result<Outcome, Unavailable> {
         let cost = Cost::of(&proposal, &self.views.load());
         if let Err(over) = budget.check(cost) {
-            // The retry of a request that has succeeded gets its outcome, whatever it would cost now.
+            // A retry of a request that already succeeded gets the recorded outcome, whatever it
+            // would cost now.
             let state = self.views.load();
             let known = proposal
                 .id
@@ -66,7 +67,7 @@ impl<G: RaftClient> Proposer<G> {
         let Some(id) = id else {
             return Ok(Ok(Reply::Done));
         };
-        // It is missing only if thousands of others were applied in the meantime.
+        // The outcome is missing only if thousands of other requests were applied in the meantime.
         self.views
             .load()
             .requests

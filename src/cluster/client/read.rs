@@ -27,17 +27,17 @@ impl<G: RaftClient> Reads<G> {
         }
     }
 
-    /// The state as this node has it, which may be old.
+    /// This node's local state, which may be stale.
     pub fn local(&self) -> Arc<State> {
         self.views.load_full()
     }
 
-    /// A state that includes every write that was acknowledged before the call. The leader names an
-    /// index after a majority has confirmed it, and this node waits until it has applied that.
-    /// Reads at the same time share the question.
+    /// A state that includes every write acknowledged before the call (ReadIndex). The leader
+    /// returns its commit index once a quorum has confirmed its leadership, and this node waits
+    /// until it has applied that index. Concurrent reads share one round.
     ///
     /// # Errors
-    /// There is no leader with a majority.
+    /// There is no leader with a quorum.
     pub async fn linearizable(&self) -> Result<Arc<State>, Unavailable> {
         let caught_up = self.group.within(PATIENCE, self.caught_up());
         tokio::select! {

@@ -1,7 +1,8 @@
 //! The leader's periodic comparison of state checksums, which feeds the `divergence` health check.
 //!
-//! A `Mark` entry makes every node keep its state at one log index. Each node then hashes that
-//! immutable state on a background thread, so writes continue meanwhile. All releases support this.
+//! A `Mark` entry makes every node pin a snapshot at one log index. Each node then hashes that
+//! immutable snapshot on a background thread, so writes continue meanwhile. All releases support
+//! this.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

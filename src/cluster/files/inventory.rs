@@ -28,7 +28,7 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many probes are in flight to a node that lacks the `Inventory` call.
 const CONCURRENT_PROBES: usize = 128;
 
-/// The copies of all files at one moment.
+/// A point-in-time record of which members store which files.
 #[derive(Clone, Debug, Default)]
 pub struct Inventory {
     /// Sorted. Uploads with the same content share one hash.

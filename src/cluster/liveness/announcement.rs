@@ -1,7 +1,7 @@
 //! Announces this process: its address to the leader, and its start in the log.
 //!
-//! Without the address, the leader cannot send log entries to a node that has moved. The log index
-//! of the start is the incarnation of the process, and its place in the order of seniority.
+//! Without the address, the leader cannot replicate to a node whose address has changed. The log
+//! index of the start entry is the incarnation of the process, and determines its seniority.
 
 use std::time::Duration;
 
@@ -20,33 +20,33 @@ use crate::raft::Address;
 use crate::state::{Outcome, Reply, RequestId};
 use crate::wire::cluster::{JoinRequest, JoinResponse, join_response};
 
-/// How often it is checked whether something has to be announced.
+/// How often to check whether anything has to be announced.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How long reporting the address may delay the rest.
+/// How long reporting the address may delay announcing the start.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long the log may take.
+/// The timeout for writing the start entry to the log.
 const LOG_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long another member may take to answer.
+/// How long another member may take to respond.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// See the module.
+/// The task that announces this process to the cluster.
 #[derive(Clone)]
 pub struct Announcer<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
-    /// Used while this node leads.
+    /// Used while this node is the leader.
     pub admin: MembershipAdmin<G>,
     pub own: LocalNode,
-    /// Where other nodes reach this one.
+    /// The address at which other nodes reach this one.
     pub advertise: String,
-    /// Where other nodes may be that no membership names.
+    /// Seed addresses, which may reach nodes that the local membership does not list.
     pub seeds: Vec<String>,
     /// The incarnation of this process, once it is in the log.
     pub incarnation: watch::Sender<Option<u64>>,
 }
 
 impl<G: RaftMember> Announcer<G> {
-    /// Runs until the node stops. Only a node with a majority has anybody to announce itself to.
+    /// Runs until the node stops. Announces only while this node holds a majority lease.
     pub async fn run(self) {
         let (mut is_reported, mut id) = (false, Uuid::new_v4());
         loop {
@@ -59,8 +59,8 @@ impl<G: RaftMember> Announcer<G> {
         }
     }
 
-    /// Reports the address once in any case, for what this node knows of the membership may be old.
-    /// Then again whenever the membership has another one.
+    /// Always reports the address once, because the local membership may be stale, and again
+    /// whenever the membership lists a different address.
     async fn report_address(&self, is_reported: bool) -> bool {
         let address = self.address();
         if is_reported && self.group.address_of(self.group.me()).as_ref() == Some(&address) {
@@ -96,7 +96,7 @@ impl<G: RaftMember> Announcer<G> {
         match self.group.join(leader, self.request(true)).await?.result {
             Some(join_response::Result::Joined(_)) => Ok(()),
             Some(join_response::Result::Refused(why)) => Err(why),
-            None => Err("an empty answer".to_owned()),
+            None => Err("the response is empty".to_owned()),
         }
     }
 
@@ -119,9 +119,9 @@ impl<G: RaftMember> Announcer<G> {
         }
     }
 
-    /// Writes the start of this process to the log, unless the state has it. A node that was
-    /// declared down while its process went on starts again as the youngest member. Gives the id of
-    /// the next attempt: the same one until the result is known.
+    /// Writes the start of this process to the log, unless the state already has it. A node that
+    /// was declared down while its process kept running rejoins as the youngest member. Returns the
+    /// request id for the next attempt, which stays the same until the outcome is known.
     async fn announce(&self, id: Uuid) -> Uuid {
         let announced = *self.incarnation.borrow();
         let is_up = |incarnation| self.views.load().nodes.is_up(self.own.uuid, incarnation);
@@ -144,14 +144,14 @@ impl<G: RaftMember> Announcer<G> {
                 tracing::warn!(?outcome, "the cluster does not accept this node");
                 return Uuid::new_v4();
             }
-            Some(Err(error)) => tracing::debug!(error, "the start of this node is not in the log"),
-            None => tracing::debug!("the start of this node is not in the log in time"),
+            Some(Err(error)) => tracing::debug!(error, "cannot write the start of this node to the log"),
+            None => tracing::debug!("timed out writing the start of this node to the log"),
         }
         id
     }
 
-    /// The result may be of an incarnation that is over by now. The state has nothing of a node
-    /// that is down.
+    /// The outcome may refer to an incarnation that has already ended. The state keeps no record of
+    /// a node that is down.
     async fn write_start(&self, id: Uuid) -> Result<Outcome, String> {
         let shown = |error: RaftCallError| format!("{error:?}");
         let payload =
@@ -162,9 +162,9 @@ impl<G: RaftMember> Announcer<G> {
         outcome.ok_or_else(|| "the result is not known".to_owned())
     }
 
-    /// Reports the address to every member and seed, and learns whether this node is still a
-    /// member: the reason, if it was removed. Nobody calls a node that was removed or has moved,
-    /// and the leader that it knows may be one of long ago.
+    /// Reports the address to every member and seed, and checks that this node is still a member.
+    /// Returns the reason if it was removed. Peers do not contact a node that was removed or has
+    /// changed its address, and the leader known to it may be long outdated.
     pub async fn ask_others(&self) -> Option<String> {
         let (me, request) = (self.group.me(), self.request(false));
         let members = self.group.members().into_iter();

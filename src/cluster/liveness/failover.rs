@@ -1,13 +1,13 @@
-//! Replaces a leader that has died or hangs, long before Raft's own timeout.
+//! Fast leader failover: replaces a dead or hung leader long before Raft's election timeout.
 //!
-//! Raft waits 3 to 4 seconds, so that a leader with a busy disk or processor keeps its place. But
-//! even a busy process answers a ping. So every node pings the leader all the time. It suspects the
-//! leader if the connection breaks twice, or if no answer comes. When a majority of the voters
-//! suspects the leader, the most senior voter stands for election.
+//! Raft waits 3 to 4 seconds, so that a leader with a busy disk or CPU is not deposed. But even a
+//! busy process answers a ping, so every node pings the leader continuously. It suspects the leader
+//! if the connection breaks twice or a ping times out. When a quorum of voters suspects the leader,
+//! the most senior voter starts an election.
 //!
-//! The next voter stands a moment later, if there is no leader by then. A voter that refuses a
-//! candidate because it lacks entries stands soon after. If the leader was alive, the election
-//! costs some milliseconds.
+//! The next voter campaigns shortly afterwards if there is still no leader. A voter that rejects a
+//! candidate with a shorter log campaigns almost at once. If the leader was in fact alive, the
+//! election costs a few milliseconds.
 //!
 //! The timeouts grow with the measured round trip to the leader, so they stay short on a LAN.
 
@@ -27,23 +27,23 @@ use crate::cluster::openraft_group::OpenraftGroup;
 use crate::cluster::raft_group::RaftCandidate;
 use crate::raft::NodeId;
 
-/// How long after a ping its answer is sent.
+/// How long the response to a ping is delayed, which paces the pings.
 const PING: Duration = Duration::from_millis(100);
-/// A ping without an answer for so many steps of this length has failed. A process that was itself
-/// frozen meanwhile must not blame the leader: it finds that one step is over, not all.
+/// The ping timeout is counted in steps of this length. If this process is itself paused, only one
+/// step elapses, so it does not blame the leader.
 const STEP: Duration = Duration::from_millis(100);
 const STEPS: u128 = 7;
 /// A call on a new connection takes three round trips: TCP, TLS and the call itself.
 const ROUND_TRIPS_PER_CALL: u32 = 3;
-/// After so many consecutive pings above [`MAX_ROUND_TRIP`] the log warns about the latency.
+/// A latency warning is logged after this many consecutive pings above [`MAX_ROUND_TRIP`].
 const SLOW_PINGS: u32 = 8;
-/// How long another voter waits until it suspects the leader as well, before it says no.
+/// How long a voter that is asked about the leader waits for its own suspicion before it says no.
 const ASKING: Duration = Duration::from_millis(200);
-/// How long each voter waits for every voter that is more senior,
+/// How long a voter delays its campaign for each more senior voter.
 const TURN: Duration = Duration::from_millis(250);
-/// and for others to elect a candidate that this node had to refuse.
+/// How long a voter waits for others to elect a candidate that it had to reject.
 const REFUSED: Duration = Duration::from_millis(20);
-/// How often a node stands to get beyond the term of such a candidate.
+/// How many times a node campaigns to get past the term of a rejected candidate.
 const ATTEMPTS: usize = 4;
 
 /// The latency of the last answered ping.
@@ -70,14 +70,15 @@ impl Latency {
         }
     }
 
-    /// What the network may add to a call. A leader that has never answered may be far away.
+    /// The network latency to allow for in a call. Assumes the maximum for a leader that has never
+    /// responded.
     fn allowance(&self, leader: NodeId) -> Duration {
         let measured = self.last.filter(|(node, _)| *node == leader);
         measured.map_or(MAX_ROUND_TRIP, |(_, round_trip)| round_trip) * ROUND_TRIPS_PER_CALL
     }
 }
 
-/// The leader that does not answer this node. Clones are handles to the same one.
+/// The leader that this node suspects of having failed. Clones share the same state.
 #[derive(Clone, Debug, Default)]
 pub struct Suspicion {
     inner: Arc<Suspected>,
@@ -85,7 +86,7 @@ pub struct Suspicion {
 
 #[derive(Debug, Default)]
 struct Suspected {
-    /// 0 is nobody.
+    /// 0 if no leader is suspected.
     leader: AtomicU64,
     changed: Notify,
 }
@@ -116,7 +117,7 @@ pub async fn answer_ping(group: &impl RaftCandidate) {
     group.until(group.now() + PING).await;
 }
 
-/// Answers another voter, which suspects this leader.
+/// Whether this node also suspects `leader`, as asked by another voter.
 pub async fn answer_suspects(
     group: &impl RaftCandidate,
     suspicion: &Suspicion,
@@ -125,7 +126,7 @@ pub async fn answer_suspects(
     group.within(ASKING, suspicion.of(leader)).await.is_some()
 }
 
-/// See the module.
+/// The task that monitors the leader and replaces it when it fails.
 pub struct FastFailover<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
@@ -133,7 +134,7 @@ pub struct FastFailover<G = OpenraftGroup> {
 }
 
 impl<G: RaftCandidate> FastFailover<G> {
-    /// Watches whoever leads, until this node stops.
+    /// Monitors the current leader until this node stops.
     pub async fn run(self) {
         let (me, mut latency) = (self.group.me(), Latency::default());
         loop {
@@ -142,7 +143,7 @@ impl<G: RaftCandidate> FastFailover<G> {
             let Some(leader) = self.group.leader().filter(|leader| *leader != me) else {
                 continue;
             };
-            // A learner pings as well: it may vote from one moment to the next.
+            // A learner pings too, because it may be promoted at any time.
             if self.answers(leader, &mut latency).await {
                 self.suspicion.set(None);
                 continue;
@@ -156,7 +157,7 @@ impl<G: RaftCandidate> FastFailover<G> {
         }
     }
 
-    /// Pings the leader. A connection may break without a reason, so there is a second attempt.
+    /// Pings the leader. A connection can break spuriously, so a connection error is retried once.
     async fn answers(&self, leader: NodeId, latency: &mut Latency) -> bool {
         for _ in 0..2 {
             let (sent, allowance) = (self.group.now(), latency.allowance(leader));
@@ -187,7 +188,7 @@ impl<G: RaftCandidate> FastFailover<G> {
         None
     }
 
-    /// Replaces the leader, unless it answers or another one leads before a majority agrees.
+    /// Replaces the leader, unless it responds or the leader changes before a quorum agrees.
     async fn replace(&self, leader: NodeId, allowance: Duration) {
         let answers = async {
             while self.group.ping(leader).await.is_err() {
@@ -232,7 +233,7 @@ impl<G: RaftCandidate> FastFailover<G> {
         true
     }
 
-    /// Stands for election once it is this node's turn, unless somebody else leads by then.
+    /// Campaigns when it is this node's turn, unless another leader is elected first.
     async fn succeed(&self, gone: NodeId, allowance: Duration) {
         let Some(turn) = self.turn(gone) else { return };
         if turn > 0 {
@@ -242,8 +243,8 @@ impl<G: RaftCandidate> FastFailover<G> {
                 () = self.turn_comes((TURN + allowance) * turn) => {}
             }
         }
-        // The term of a candidate that was refused is spent, for it has voted for itself: this one
-        // has to go beyond it.
+        // A rejected candidate has voted for itself in its term, so this node has to campaign in a
+        // higher one.
         for _ in 0..ATTEMPTS {
             let before = self.group.term();
             self.group.campaign().await;
@@ -257,18 +258,19 @@ impl<G: RaftCandidate> FastFailover<G> {
         }
     }
 
-    /// Waits so long, or until a candidate had to be refused and nobody else has elected it.
+    /// Waits for `wait`, or until this node has rejected a candidate and the others have had time
+    /// to elect it.
     async fn turn_comes(&self, wait: Duration) {
         let mut refused = self.group.election_hints().refused();
-        // One of an earlier election is of a term that is over.
+        // Ignores rejections from earlier elections, whose terms are over.
         let candidate = async { drop(refused.wait_for(|term| *term > self.group.term()).await) };
         if self.group.within(wait, candidate).await.is_some() {
             self.group.until(self.group.now() + REFUSED).await;
         }
     }
 
-    /// How many voters that are up come before this node in line, without the one that is gone.
-    /// `None` if this one does not vote.
+    /// This node's position among the live voters by seniority, not counting the failed leader.
+    /// `None` if this node is not a voter.
     fn turn(&self, gone: NodeId) -> Option<u32> {
         let voters = self
             .group

@@ -1,7 +1,7 @@
 //! Sends heartbeats to the leader, and holds the majority lease while they are answered.
 //!
-//! The leader answers after a majority has confirmed that it leads. So an answer proves that this
-//! node is on the side of the majority, which a heartbeat from the leader would not prove.
+//! The leader responds only after a quorum has confirmed its leadership. A response therefore
+//! proves that this node is on the majority side, which a heartbeat from the leader would not.
 
 use std::time::Duration;
 
@@ -17,15 +17,15 @@ use crate::wire::cluster::HeartbeatRequest;
 
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// After so many failures, and without a lease, the other members are asked whether this node is
-/// still one of them.
+/// After this many consecutive failures, a node without a lease asks the other members whether it
+/// has been removed.
 const FAILURES: u32 = 10;
 
-/// See the module.
+/// The task that sends heartbeats and renews the majority lease.
 pub struct HeartbeatSender<G = OpenraftGroup> {
     pub group: G,
     pub announcer: Announcer<G>,
-    /// Gets the reason when the cluster has removed this node.
+    /// Receives the reason when the cluster removes this node.
     pub stopped: watch::Sender<Option<String>>,
 }
 
@@ -82,7 +82,7 @@ impl<G: RaftMember> HeartbeatSender<G> {
         };
         let answer = self.group.within(limit, answer).await;
         answer
-            .unwrap_or_else(|| Err(temporary("no answer in time")))
+            .unwrap_or_else(|| Err(temporary("the heartbeat timed out")))
             .map(drop)
     }
 

@@ -1,4 +1,4 @@
-//! Whether this node may serve: only while it has been in contact with a majority lately.
+//! The majority lease: a node may serve only while it has recently been in contact with a quorum.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -10,14 +10,13 @@ use tokio::sync::watch;
 
 use crate::base::system::uptime;
 
-/// How long a node that has just started waits for its first contact, before it refuses requests.
+/// How long a newly started node waits for its first quorum contact before it rejects requests.
 const FIRST_CONTACT: Duration = Duration::from_secs(3);
 
-/// Valid until a moment that every contact with a majority puts off. Clones are handles to the same
-/// one.
+/// A lease that every contact with a quorum extends. Clones share the same lease.
 ///
-/// The clock decides, not a task that watches it: a process that was frozen, or a machine that was
-/// suspended, finds its lease over when it goes on.
+/// Validity is checked against the clock and not by a timer task, so a frozen process or suspended
+/// machine sees that its lease has expired as soon as it resumes.
 #[derive(Clone, Debug)]
 pub struct MajorityLease {
     end: Arc<watch::Sender<End>>,
@@ -25,13 +24,13 @@ pub struct MajorityLease {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
-    /// The node needs nobody else.
+    /// A standalone node, which needs no peers.
     Never,
-    /// At this time since the machine started, as all moments here.
+    /// Expires at this system uptime. All times in this module use that clock.
     At(Duration),
-    /// The node has just started. The first contact is expected before this moment.
+    /// The node has just started, and expects its first contact before this deadline.
     Expected(Duration),
-    /// The contact is lost, or the cluster has removed the node.
+    /// Contact is lost, or the cluster has removed the node.
     Over,
 }
 
@@ -59,12 +58,12 @@ impl MajorityLease {
         }
     }
 
-    /// For a node that is a majority by itself.
+    /// A lease that never expires, for a node that is a quorum by itself.
     pub fn unlimited() -> Self {
         Self::new(End::Never)
     }
 
-    /// For a node among others that has just started. Requests wait for its first contact.
+    /// The lease of a newly started cluster member. Requests wait for its first contact.
     pub fn expected() -> Self {
         Self::new(End::Expected(uptime() + FIRST_CONTACT))
     }
@@ -74,22 +73,23 @@ impl MajorityLease {
         self.end.borrow().is_ahead()
     }
 
-    /// Makes the lease end at this moment; `None` ends it now. Logs when that changes whether the
-    /// node serves.
+    /// Sets the expiry; `None` expires the lease immediately. Logs when the node starts or stops
+    /// serving.
     pub fn set(&self, end: Option<Duration>) {
         let end = end.map_or(End::Over, End::At);
         let is_valid = end.is_ahead();
         let mut changed = false;
         self.end.send_if_modified(|now| {
-            // A lease that ran out unnoticed counts as valid here, so that its end is logged and
-            // those who wait are woken.
+            // A lease that expired unnoticed counts as valid here, so that its expiry is logged and
+            // waiters are woken.
             changed = match now {
                 End::Never | End::At(_) => !is_valid,
                 End::Expected(_) if !is_valid && !now.is_over() => return false,
                 End::Expected(_) => true,
                 End::Over => is_valid,
             };
-            // Whoever has seen it run out waits for it, also if it is renewed before it was over here.
+            // A task may have seen the lease expire and be waiting for it, even though the expiry
+            // was never recorded here.
             let is_back = is_valid && !now.is_ahead();
             *now = if is_valid { end } else { End::Over };
             changed || is_back
@@ -109,14 +109,14 @@ impl MajorityLease {
         let _ = self.end.subscribe().wait_for(|end| end.is_ahead()).await;
     }
 
-    /// Waits until the lease is over.
+    /// Waits until the lease has expired.
     pub async fn lost(&self) {
         // The sender lives as long as `self`.
         let _ = self.end.subscribe().wait_for(|end| end.is_over()).await;
     }
 
-    /// Lets the work go on only while the lease is valid. So its reads and writes wait for the
-    /// majority, where they would fail. The caller has to bound that.
+    /// Polls `work` only while the lease is valid, so its reads and writes wait for a quorum
+    /// instead of failing. The caller must apply a timeout.
     pub async fn while_valid<T>(&self, mut work: Pin<&mut impl Future<Output = T>>) -> T {
         loop {
             let step = poll_fn(|cx| match self.is_valid() {
@@ -131,10 +131,10 @@ impl MajorityLease {
     }
 }
 
-/// How long the last contact with a majority is good for.
+/// Tracks how long the last contact with a quorum keeps the lease valid.
 ///
-/// A contact counts from when it was begun. The leader counts from when it heard of it, so it
-/// always waits longer.
+/// The lease counts from when the heartbeat was sent. The leader counts from when it received it,
+/// so it always waits longer.
 #[derive(Clone, Copy, Debug)]
 pub struct LeaseTimer {
     begun: Option<Duration>,
@@ -142,29 +142,29 @@ pub struct LeaseTimer {
 }
 
 impl LeaseTimer {
-    /// For contacts that are good for `after`; there was none yet.
+    /// A timer for leases that last `duration`, with no contact yet.
     pub fn new(after: Duration) -> Self {
         Self { begun: None, after }
     }
 
-    /// A contact that was begun at this time has succeeded.
+    /// Records that a heartbeat sent at this time has succeeded.
     pub fn renew(&mut self, begun: Duration) {
         self.begun = self.begun.max(Some(begun));
     }
 
-    /// When the last contact stops being good.
+    /// When the lease expires.
     pub fn end(&self) -> Option<Duration> {
         Some(self.begun? + self.after)
     }
 
-    /// How much longer it is good; `None` when it is not any more.
+    /// The time left on the lease; `None` if it has expired.
     pub fn left(&self, now: Duration) -> Option<Duration> {
         let left = self.end()?.saturating_sub(now);
         (!left.is_zero()).then_some(left)
     }
 
-    /// When to look again: at `next`, or at the end of the lease if that is between `since` and
-    /// then.
+    /// When to check again: at `next`, or at the lease's expiry if that falls between `since` and
+    /// `next`.
     pub fn look_again(&self, since: Duration, next: Duration) -> Duration {
         self.left(since).map_or(next, |left| next.min(since + left))
     }

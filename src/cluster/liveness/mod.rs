@@ -1,4 +1,4 @@
-//! Notices nodes that are gone, and stops a node from serving when it is cut off.
+//! Failure detection and leader failover, and the lease that stops a partitioned node from serving.
 
 pub mod announcement;
 pub mod failover;

@@ -1,7 +1,7 @@
-//! Stops a node gracefully: it transfers leadership first, and last writes to the log that its
-//! process ends.
+//! Graceful shutdown: the node first transfers leadership, and finally writes to the log that its
+//! process is stopping.
 //!
-//! Otherwise the others would have to notice.
+//! This spares the other nodes from waiting for failure detection.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,21 +16,21 @@ use crate::cluster::openraft_group::OpenraftGroup;
 use crate::cluster::raft_group::RaftMember;
 use crate::state::nodes::Command as Nodes;
 
-/// How long each of the two may take.
+/// The timeout for each of the two steps.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// See the module.
+/// The cluster-level steps of shutting down this node.
 pub struct GracefulShutdown<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
-    /// Used while this node leads.
+    /// Used while this node is the leader.
     pub admin: MembershipAdmin<G>,
     pub own: LocalNode,
 }
 
 impl<G: RaftMember> GracefulShutdown<G> {
-    /// Transfers leadership to another voter, if this node leads. It does not get it back, even if
-    /// it is the senior.
+    /// Transfers leadership to another voter, if this node is the leader. It does not get
+    /// leadership back, even if it is the senior member.
     pub async fn resign_leadership(&self) {
         self.own.draining.store(true, Ordering::Relaxed);
         if self.group.leader() != Some(self.group.me()) || self.is_alone() {
@@ -47,8 +47,8 @@ impl<G: RaftMember> GracefulShutdown<G> {
         }
     }
 
-    /// Writes to the log that this process ends; whether that was done. No task may announce the
-    /// node again after that.
+    /// Writes to the log that this process is stopping, and returns whether that succeeded. No task
+    /// may announce the node again afterwards.
     pub async fn announce_stop(&self, incarnation: u64) -> bool {
         if self.is_alone() {
             return false;
@@ -69,7 +69,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         let done = self.group.within(PATIENCE, said).await.is_some();
         if !done {
             tracing::info!(
-                "the log does not have the end of this process; the others will notice it"
+                "cannot write this shutdown to the log; the other nodes will detect it"
             );
         }
         done

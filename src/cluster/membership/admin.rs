@@ -1,4 +1,4 @@
-//! Changes the membership, one change at a time. Only the leader can.
+//! Applies membership changes on the leader, one at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,16 +23,16 @@ use crate::raft::{Address, NodeId};
 use crate::state::nodes::{self, Command as Nodes};
 use crate::wire::cluster::{JoinRequest, JoinResponse, Joined, join_response};
 
-/// How long a majority may take.
+/// The timeout for operations that need a quorum.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Why a change was not made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
-    /// It will never be made, as it was asked for.
+    /// The request is invalid, and retrying it will not help.
     #[error("{0}")]
     Refused(String),
-    /// Try again.
+    /// A temporary failure that should be retried.
     #[error("{0}")]
     NotNow(String),
 }
@@ -45,11 +45,11 @@ fn refused(why: impl Into<String>) -> AdminError {
     AdminError::Refused(why.into())
 }
 
-/// A node that asks to be added.
+/// A node that asks to join.
 #[derive(Clone, Debug)]
 pub struct Applicant {
     pub address: Address,
-    /// The cluster and the id that it has data of.
+    /// The cluster id and node id in its data directory, if it has data.
     pub had: Option<(Uuid, NodeId)>,
     pub format: u8,
     pub process: Option<Uuid>,
@@ -77,14 +77,14 @@ impl Applicant {
     }
 }
 
-/// Clones share one lock.
+/// Applies membership changes. Clones share the lock that serializes them.
 #[derive(Clone)]
 pub struct MembershipAdmin<G = OpenraftGroup> {
     group: G,
     views: Views,
     heartbeats: HeartbeatTable,
     one_at_a_time: Arc<Mutex<()>>,
-    /// How many members there must be before the format is raised; 0 once they have been there.
+    /// How many members must have joined before the store format is raised; 0 once they have.
     awaited: Arc<AtomicUsize>,
 }
 
@@ -104,11 +104,10 @@ impl<G: RaftMember> MembershipAdmin<G> {
         self.awaited.store(members, Ordering::Relaxed);
     }
 
-    /// Answers a node that asks to be added. A refusal is an answer, since asking again does not
-    /// help.
+    /// Handles a join request. A refusal is returned as a response, since retrying does not help.
     ///
     /// # Errors
-    /// Try again.
+    /// A temporary failure that should be retried.
     pub async fn answer(&self, request: JoinRequest) -> Result<JoinResponse, AdminError> {
         let applicant = Applicant::of(request).map_err(not_now)?;
         let result = match self.add_node(&applicant).await {
@@ -124,8 +123,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
         })
     }
 
-    /// Adds a node as a learner, or notes its new address. The same node always gets the same id.
-    /// An id is the index of a log entry written for it, so none is used twice.
+    /// Adds a node as a learner, or records its new address. The same node always gets the same id.
+    /// An id is the index of a log entry written for that purpose, so ids are never reused.
     pub async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         let _turn = self.one_at_a_time.lock().await;
         self.is_settled().await?;
@@ -148,15 +147,15 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
     }
 
-    /// Checks that this node's view of the membership is certain: it still leads, and no change is
-    /// in progress that may fail.
+    /// Checks that this node's view of the membership is authoritative: it is still the leader, and
+    /// no change is in progress that could be rolled back.
     async fn is_settled(&self) -> Result<(), AdminError> {
         let confirmed = self
             .group
             .within(PATIENCE, confirmed(&self.group))
             .await
             .flatten();
-        confirmed.ok_or_else(|| not_now("this node is not sure to lead"))?;
+        confirmed.ok_or_else(|| not_now("this node cannot confirm its leadership"))?;
         if self.group.raft_status().change == MembershipChange::None {
             Ok(())
         } else {
@@ -185,7 +184,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         }
         let (term, now) = (self.group.raft_status().term, self.group.now());
         if now.saturating_sub(self.heartbeats.leads_since(term, now)) <= SILENCE {
-            return Err(not_now("the new leader has not heard of every process yet"));
+            return Err(not_now("the new leader has not received every heartbeat yet"));
         }
         if self.heartbeats.has_other_process(member, speaker, now) {
             return Err(not_now("another process ran as the same node a moment ago"));
@@ -204,8 +203,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    /// The entry for the id is applied here, and so is everything before it. So a format that was
-    /// raised meanwhile shows.
+    /// Once the no-op entry for the id is applied, so is everything before it. The second format
+    /// check therefore sees a format that was raised in the meantime.
     async fn add(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
         if self.group.members().len() >= nodes::NODES_MAX {
             return Err(refused(format!(
@@ -251,7 +250,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .map_err(not_now)
     }
 
-    /// Writes this store format from now on, unless a new member may not know it.
+    /// Raises the store format, unless a new member might not support it.
     pub async fn raise(&self, format: u8) -> Result<(), AdminError> {
         let _turn = self.one_at_a_time.lock().await;
         let reads = |member: &GroupMember| {
@@ -285,8 +284,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
         self.in_time(written).await
     }
 
-    /// Completes a membership change that is in its joint configuration, unless whoever began it is
-    /// still at it.
+    /// Completes a membership change that is in its joint configuration, unless the task that began
+    /// it is still running.
     pub async fn finish(&self) -> Result<(), AdminError> {
         let Ok(_turn) = self.one_at_a_time.try_lock() else {
             return Ok(());
@@ -308,7 +307,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    /// Lets a learner vote in place of another node, which is removed, in one change.
+    /// Promotes a learner and removes the voter that it replaces, in a single change.
     pub async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
         let _turn = self.one_at_a_time.lock().await;
         let voters = self
@@ -329,12 +328,12 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    /// Removes a node for good. "There is no such node" is said only if it is certain: an operator
-    /// who asks again because the first answer was lost will then wipe the disk.
+    /// Removes a node permanently. "There is no such node" is reported only when it is certain,
+    /// because an operator who retries after a lost response will then wipe the disk.
     ///
     /// # Errors
-    /// There is no such node, or it is this leader. Or too few of the other voters answer: the
-    /// change itself needs a majority of them.
+    /// There is no such node, or it is the leader. Or too few of the other voters respond: the
+    /// change itself needs a quorum of them.
     pub async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
         let _turn = self.one_at_a_time.lock().await;
         self.is_settled().await?;
@@ -380,7 +379,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
         Ok(())
     }
 
-    /// Checks that a majority of the other voters answers. A new leader waits a moment for them.
+    /// Checks that a quorum of the other voters is responsive. Waits briefly, since a new leader
+    /// has no heartbeats yet.
     async fn would_go_on_without(&self, id: NodeId) -> Result<(), AdminError> {
         let enough = async {
             while self.silent_without(id).is_err() {
@@ -390,13 +390,13 @@ impl<G: RaftMember> MembershipAdmin<G> {
         let _ = self.group.within(WELL, enough).await;
         let silent = |silent| {
             not_now(format!(
-                "without node {id} the voters that answer would be no majority; silent: {silent:?}"
+                "without node {id} the reachable voters would not form a quorum; unreachable: {silent:?}"
             ))
         };
         self.silent_without(id).map_err(silent)
     }
 
-    /// The silent voters, without `id`, if the others are no majority.
+    /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.
     fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
         let answers = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
         let voters = self
@@ -487,7 +487,7 @@ impl<G: RaftMember> MembershipAdmin<G> {
             .group
             .within(PATIENCE / 2, self.replaced())
             .await
-            .ok_or_else(|| not_now("no other node leads yet"))?;
+            .ok_or_else(|| not_now("no other node has become the leader yet"))?;
         tracing::info!(to, leader, "transferred leadership");
         Ok(leader)
     }
@@ -502,7 +502,8 @@ impl<G: RaftMember> MembershipAdmin<G> {
     }
 }
 
-/// Whether the member is this node: the same UUID, or the same id for a node that ran alone before.
+/// Whether the applicant is this member: it has the same UUID, or the same id if it ran standalone
+/// before.
 fn is_it(member: &GroupMember, applicant: &Applicant) -> bool {
     match &member.address {
         Some(address) => address.uuid == applicant.address.uuid,

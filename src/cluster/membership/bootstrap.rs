@@ -1,8 +1,8 @@
-//! Lets a node without data join the cluster of its seeds, or create it.
+//! Cluster bootstrap: a node without data joins the cluster of its seeds, or creates it.
 //!
-//! Only one node may create a cluster: the first of the sorted seeds. It waits until as many seeds
-//! as expected say that they have no cluster, and nobody says that there is one. More than half of
-//! the seeds are expected, so an existing cluster is always found.
+//! Only the first of the sorted seeds may create a cluster. It waits until the expected number of
+//! seeds report that they have no cluster, and none reports one. The expected number is more than
+//! half of the seeds, so an existing cluster is always found.
 
 use std::time::Duration;
 
@@ -15,34 +15,35 @@ use crate::cluster::rpc::client::{seed, within};
 use crate::wire::Dialer;
 use crate::wire::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_response};
 
-/// How long a seed may take to answer,
+/// The timeout for probing a seed.
 const ASKING: Duration = Duration::from_secs(2);
-/// and to add this node.
+/// The timeout for a join request.
 const JOINING: Duration = Duration::from_secs(20);
-/// The pause before the seeds are asked again.
+/// The delay before the seeds are probed again.
 const PAUSE: Duration = Duration::from_millis(250);
-/// How often the log says what is waited for.
+/// How often to log what this node is waiting for.
 const TELLING: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SeedAnswer {
-    /// The reason.
+    /// Carries the connection error.
     Unreachable(String),
-    /// Its list of seeds, and the newest store format that it may write.
+    /// The seed has no cluster. Carries its seed list and the newest store format that it may
+    /// write.
     NoCluster(String, u8),
     Member(Uuid),
-    /// It is another process of this node.
+    /// The seed is another process running as this node.
     SameNode,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
     Found,
-    /// Ask these seeds, by their places in the list.
+    /// Join through these seeds, given as indexes into the seed list.
     Join(Vec<usize>),
-    /// Ask again. The text says what is missing.
+    /// Probe again. The string says what is being waited for.
     Wait(String),
-    /// Waiting does not help.
+    /// Give up, because waiting does not help.
     Refuse(String),
 }
 
@@ -60,8 +61,8 @@ pub struct JoiningNode {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Formed {
-    /// Some seeds may not know the format of this node, so it waits for this many members before
-    /// it writes that. 0 if all know it.
+    /// This node creates the cluster. If some seeds may not support its store format, it waits for
+    /// `awaited` members before writing that format; 0 if all support it.
     Founder {
         awaited: usize,
     },
@@ -72,7 +73,7 @@ pub enum Formed {
 }
 
 impl JoiningNode {
-    /// Decides from the answers of the other seeds.
+    /// Chooses the next step from the other seeds' probe results.
     pub fn next(&self, answers: &[(usize, SeedAnswer)]) -> Next {
         if let Some((seed, _)) = answers
             .iter()
@@ -137,10 +138,10 @@ impl JoiningNode {
         }
     }
 
-    /// Asks the seeds until the node has joined, or may create the cluster.
+    /// Probes the seeds until this node has joined a cluster or may create one.
     ///
     /// # Errors
-    /// The reason why waiting does not help.
+    /// A permanent failure, with its reason.
     pub async fn form(&self, dialer: &Dialer) -> Result<Formed, String> {
         let mut told: Option<Instant> = None;
         loop {
@@ -189,8 +190,8 @@ impl JoiningNode {
         )
     }
 
-    /// Checks that no seed is in another cluster than this node's data, or is another process of
-    /// this node.
+    /// Checks that no seed belongs to a different cluster than this node's data, or is another
+    /// process running as this node.
     pub async fn agree(&self, dialer: &Dialer, own: Uuid) -> Result<(), String> {
         let answers = self.ask_seeds(dialer).await;
         if let Some((seed, _)) = answers
@@ -226,7 +227,8 @@ impl JoiningNode {
         .await
     }
 
-    /// A seed may be this process under another name.
+    /// Whether the seed is another process with this node's UUID. It may also be this very process
+    /// under another address.
     fn is_same_node(&self, told: &ProbeResponse) -> bool {
         let process = process();
         told.uuid == self.uuid.as_bytes()[..]
@@ -251,7 +253,7 @@ impl JoiningNode {
         }
     }
 
-    /// Asks the seeds until one knows the leader, which adds this node. The inner error is
+    /// Tries the seeds until one knows the leader, which adds this node. The inner error is
     /// temporary.
     async fn join(
         &self,
@@ -290,7 +292,7 @@ impl JoiningNode {
                 }))
             }
             Some(join_response::Result::Refused(why)) => Err(why),
-            None => Ok(Err("an empty answer".to_owned())),
+            None => Ok(Err("the response is empty".to_owned())),
         }
     }
 }

@@ -1,14 +1,15 @@
-//! Finds two processes that run as the same node, on copies of one data directory.
+//! Detects two processes that run as the same node, on copies of one data directory.
 //!
-//! Both would vote, which could elect two leaders. A process that has ended sends no more
-//! heartbeats, but one whose directory was copied does. So the later process has to wait until the
-//! earlier one is silent. If the earlier one goes on, the later one must stop.
+//! Both would vote, which could elect two leaders. A process that has exited sends no more
+//! heartbeats, but one whose directory was copied still does. So the newer process has to wait
+//! until the older one is silent, and must stop if the older one keeps running.
 
 use std::time::Duration;
 
 use uuid::Uuid;
 
-/// After that a process has ended. A running one sends three heartbeats in this time.
+/// A process that is silent for this long has exited. A running one sends three heartbeats in this
+/// time.
 pub(super) const SILENCE: Duration = Duration::from_millis(1500);
 
 #[derive(Clone, Debug)]
@@ -16,19 +17,19 @@ pub struct DuplicateNodeDetector {
     elder: Uuid,
     heard: Duration,
     younger: Option<Uuid>,
-    /// How many heartbeats the elder sent since there is a younger process. The first may have been
-    /// delayed, so it proves nothing.
+    /// How many heartbeats the older process has sent since a newer one appeared. The first may
+    /// have been delayed in transit, so it proves nothing.
     again: u32,
     refused: Option<Uuid>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It is the node.
+    /// The process is accepted as the node.
     Is,
-    /// It is the node if the other process has ended.
+    /// The process will be accepted if the other one turns out to have exited.
     Waits,
-    /// It runs on a copy.
+    /// The process runs on a copy of the data directory.
     Copy,
 }
 
@@ -43,12 +44,12 @@ impl DuplicateNodeDetector {
         }
     }
 
-    /// Whether another process sent a heartbeat a moment ago.
+    /// Whether another process has recently sent a heartbeat.
     pub fn has_other_process(&self, process: Uuid, now: Duration) -> bool {
         self.elder != process && now.saturating_sub(self.heard) <= SILENCE
     }
 
-    /// Judges a process that sends a heartbeat.
+    /// Classifies the process that has sent a heartbeat.
     pub fn observe(&mut self, process: Uuid, now: Duration) -> Verdict {
         if self.refused == Some(process) {
             return Verdict::Copy;
@@ -93,7 +94,7 @@ mod tests {
         assert_eq!(
             duplicates.observe(OLD, at(6)),
             Verdict::Is,
-            "its last word came late"
+            "its last heartbeat was delayed"
         );
         let heard: Vec<_> = (10..40)
             .step_by(5)

@@ -13,13 +13,13 @@ use crate::cluster::raft_group::{HeartbeatError, RaftMember, confirmed};
 use crate::raft::NodeId;
 use crate::wire::cluster::HeartbeatRequest;
 
-/// A clock that was heard of longer ago does not count.
+/// Clock readings older than this are ignored.
 const CLOCKS: Duration = Duration::from_secs(5);
 
 /// The content of a heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Heartbeat {
-    /// When it came, in the monotonic time of this process.
+    /// When it arrived, on the monotonic clock of this process.
     pub at: Duration,
     /// The index that the node had applied.
     pub applied: u64,
@@ -56,12 +56,12 @@ impl Heartbeat {
     }
 }
 
-/// Clones share the table.
+/// The last heartbeat of each node. Clones share the table.
 #[derive(Clone, Debug, Default)]
 pub struct HeartbeatTable {
     heard: Arc<Mutex<HashMap<NodeId, Heartbeat>>>,
     processes: Arc<Mutex<HashMap<NodeId, DuplicateNodeDetector>>>,
-    /// The last term in which this node led, and since when.
+    /// The last term in which this node was the leader, and since when.
     leads: Arc<Mutex<Option<(u64, Duration)>>>,
 }
 
@@ -80,8 +80,8 @@ impl HeartbeatTable {
         self.heard().get(&node).cloned()
     }
 
-    /// The median of all clocks, as far as they were heard of a moment ago. Of two, this node's
-    /// counts.
+    /// Cluster time: the median of all recently reported clocks. With an even number, the middle
+    /// value that is closer to this node's clock.
     pub fn time(&self, now: Duration) -> Timestamp {
         let heard = self.heard();
         let fresh = heard
@@ -96,7 +96,7 @@ impl HeartbeatTable {
         Timestamp(here.saturating_add(nearest.copied().unwrap_or(0)))
     }
 
-    /// Since when this node leads in this term: the first time that it was asked for.
+    /// When this node became the leader in this term, taken as the time of the first call.
     pub fn leads_since(&self, term: u64, now: Duration) -> Duration {
         let mut leads = self.leads.lock().unwrap_or_else(PoisonError::into_inner);
         let known = leads.filter(|(led, _)| *led == term);
@@ -115,7 +115,7 @@ impl HeartbeatTable {
             .observe(process, now)
     }
 
-    /// Whether another process sent heartbeats as this node a moment ago.
+    /// Whether another process has recently sent heartbeats as this node.
     pub fn has_other_process(&self, node: NodeId, process: Uuid, now: Duration) -> bool {
         let processes = self
             .processes
@@ -164,11 +164,11 @@ fn is_the_node(
     }
 }
 
-/// Stores a heartbeat, if this node leads, and gives the commit index. `None` if it is not sure to
-/// lead.
+/// Records a heartbeat on the leader and returns the commit index. `None` if this node cannot
+/// confirm its leadership.
 ///
 /// # Errors
-/// The sender is no member any more, or is the second process of a node.
+/// The sender is no longer a member, or is a duplicate process of a node.
 pub async fn receive_heartbeat(
     seat: &impl RaftMember,
     heartbeats: &HeartbeatTable,

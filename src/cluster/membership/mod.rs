@@ -1,4 +1,4 @@
-//! Decides who is a member, who votes and who leads.
+//! Cluster membership: bootstrap, joins, removals, voter promotion and leadership transfer.
 
 pub mod admin;
 pub mod bootstrap;

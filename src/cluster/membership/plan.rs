@@ -11,22 +11,22 @@ use super::heartbeats::Heartbeat;
 use crate::cluster::raft_group::MembershipChange;
 use crate::raft::NodeId;
 
-/// More voters make writes slower.
+/// The maximum number of voters. More would slow down writes.
 pub const VOTERS: usize = 5;
-/// A voter is removed automatically only if so many stay.
+/// A voter is removed automatically only if at least this many remain.
 pub const VOTERS_KEPT: usize = 3;
-/// A learner may vote if it lags by no more entries,
+/// The maximum lag, in log entries, at which a learner is promoted.
 const LAG_TO_VOTE: u64 = 250;
-/// and a senior may lead.
+/// The maximum lag at which the senior member is given leadership.
 const LAG_TO_LEAD: u64 = 100;
-/// A node is well if its last heartbeat is not older.
+/// A node is responsive if its last heartbeat is no older than this.
 pub const WELL: Duration = Duration::from_secs(2);
-/// A node that was silent for so long has missed a heartbeat; see
+/// A node that has been silent for this long has missed a heartbeat; see
 /// [`crate::cluster::liveness::heartbeat`].
 pub const MISSED: Duration = Duration::from_millis(600);
-/// The pause after a leadership transfer. It doubles with each transfer that fails,
+/// The backoff after a leadership transfer. It doubles with each failed transfer.
 const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
-/// so many times.
+/// How many times that backoff doubles at most.
 const TRANSFER_DOUBLINGS: u32 = 5;
 
 #[derive(Clone, Debug)]
@@ -35,27 +35,27 @@ pub struct MemberView {
     pub uuid: Uuid,
     pub at: Option<String>,
     pub voter: bool,
-    /// The last one.
+    /// Its latest heartbeat.
     pub heartbeat: Option<Heartbeat>,
-    /// Its process has ended: its port refuses connections.
+    /// Whether its process has exited, which shows as refused connections.
     pub ended: bool,
 }
 
 #[derive(Clone, Debug)]
 pub struct ClusterView {
-    /// The leader's monotonic time,
+    /// The leader's monotonic time.
     pub now: Duration,
-    /// and when it became the leader.
+    /// When this node became the leader.
     pub leads_since: Duration,
     pub me: NodeId,
     pub members: Vec<MemberView>,
     /// The incarnations of nodes that are up, in order of seniority.
     pub up: Vec<(Uuid, u64)>,
-    /// An incarnation that is over, but has sessions left.
+    /// An incarnation that has ended but still has sessions.
     pub orphaned: Option<(Uuid, u64)>,
     pub last_log: u64,
     pub change: MembershipChange,
-    /// The store format that is written.
+    /// The current store format.
     pub format: u8,
 }
 
@@ -66,7 +66,7 @@ pub enum Action {
         node: Uuid,
         incarnation: u64,
     },
-    /// End the sessions that are left of this incarnation, which is over.
+    /// Close the remaining sessions of an incarnation that has ended.
     EndSessions {
         node: Uuid,
         incarnation: u64,
@@ -74,20 +74,20 @@ pub enum Action {
     /// Complete a membership change that is in its joint configuration.
     Finish,
     Promote(NodeId),
-    /// Let a learner vote in place of a node that is down and had the same address: that node has
-    /// lost its data.
+    /// Promote a learner in place of a node that is down and had the same address, which means that
+    /// the node has lost its data.
     Replace {
         old: NodeId,
         new: NodeId,
     },
     Remove(NodeId),
-    /// Write this store format from now on.
+    /// Raise the store format to this one.
     Raise(u8),
-    /// Transfer leadership to the senior.
+    /// Transfer leadership to the senior member.
     Transfer(NodeId),
 }
 
-/// How long the leader waits.
+/// The timeouts behind the leader's decisions.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
     /// See [`crate::config::Cluster::fence_after_ms`].
@@ -101,14 +101,15 @@ pub struct Timeouts {
 }
 
 impl Timeouts {
-    /// How long a new leader waits for a node without a heartbeat. That node had no contact with a
-    /// majority since the election, so it stops serving after `fence` at the latest.
+    /// How long a new leader waits for a node that has not sent it a heartbeat. That node has had
+    /// no quorum contact since the election, so it stops serving after `fence` at the latest.
     fn unheard(&self) -> Duration {
         (self.fence + self.down) / 2
     }
 }
 
-/// Remembers since when the senior is well, and when a transfer was tried.
+/// Chooses actions. Remembers how long the senior member has been healthy and when a transfer was
+/// last tried.
 #[derive(Debug)]
 pub struct Planner {
     timeouts: Timeouts,
@@ -119,7 +120,8 @@ pub struct Planner {
 }
 
 impl ClusterView {
-    /// The time since the last heartbeat, or since the election. The leader always hears itself.
+    /// The time since the member's last heartbeat, or since the election. Zero for the leader
+    /// itself.
     pub fn silence(&self, member: &MemberView) -> Duration {
         let heard = member
             .heartbeat
@@ -134,7 +136,7 @@ impl ClusterView {
         }
     }
 
-    /// Whether it sent a heartbeat since this node leads.
+    /// Whether the member has sent a heartbeat since this node became the leader.
     fn was_heard(&self, member: &MemberView) -> bool {
         let heartbeat = member.heartbeat.as_ref();
         heartbeat.is_some_and(|heartbeat| heartbeat.at > self.leads_since)
@@ -154,14 +156,15 @@ impl ClusterView {
         self.up.iter().any(|(node, _)| *node == member.uuid)
     }
 
-    /// The node that had the same address before. It has lost its data, and is down or will be.
+    /// The member that had this learner's address before. It has lost its data, and is down or soon
+    /// will be.
     fn before(&self, learner: &MemberView) -> Option<&MemberView> {
         self.members.iter().find(|member| {
             member.id != learner.id && member.at.is_some() && member.at == learner.at
         })
     }
 
-    /// What to do with that node once it is down.
+    /// The action that replaces or removes the learner's predecessor, once that is down.
     fn succeeds(&self, learner: &MemberView) -> Option<Action> {
         let old = self.before(learner).filter(|old| !self.is_up(old))?;
         Some(if old.voter {
@@ -203,7 +206,7 @@ impl Planner {
         self.postponed.iter().all(|(other, _)| other != action)
     }
 
-    /// `None` if nothing is to be done.
+    /// The next action, or `None` if there is nothing to do.
     pub fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
         self.postponed.retain(|(_, until)| *until > view.now);
         self.down(view)
@@ -215,7 +218,8 @@ impl Planner {
             .or_else(|| self.transfer(view))
     }
 
-    /// A node whose process has ended, that was silent for too long, or that is no member any more.
+    /// Declares a node down if its process has exited, it has been silent for too long, or it is no
+    /// longer a member.
     fn down(&self, view: &ClusterView) -> Option<Action> {
         let limit = |member: &MemberView| {
             if member.ended {
@@ -268,8 +272,8 @@ impl Planner {
             .find(|action| self.is_due(action))
     }
 
-    /// Leadership follows the senior once it was well for a while, unless it is about to stop.
-    /// Correctness does not depend on it.
+    /// Leadership moves to the senior member once it has been healthy for a while, unless it is
+    /// draining. Correctness does not depend on this.
     fn transfer(&mut self, view: &ClusterView) -> Option<Action> {
         let (node, _) = view.up.first()?;
         let senior = view.members.iter().find(|member| member.uuid == *node)?;

@@ -1,5 +1,5 @@
-//! Runs the leader's loop: it collects a view of the cluster, lets [`super::plan`] choose an
-//! action, and carries it out.
+//! The leader's reconciliation loop: it builds a view of the cluster, lets [`super::plan`] choose
+//! an action, and executes it.
 
 use std::collections::HashMap;
 use std::io;
@@ -29,12 +29,12 @@ const INTERVAL: Duration = Duration::from_millis(200);
 const PINGING: Duration = MAX_ROUND_TRIP;
 /// How often a membership change that waits for uploaded files is tried again.
 const GUARDED_RETRY: Duration = Duration::from_secs(2);
-/// How often the log says that it still waits.
+/// How often a change that is still postponed is logged.
 const GUARDED_LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// Every so many rounds all nodes are pinged, not only silent ones.
+/// Once in this many rounds all nodes are pinged, not only the silent ones.
 const ALL: u64 = 10;
 
-/// See the module.
+/// The task that runs the reconciliation loop.
 pub struct Reconciler<G = OpenraftGroup> {
     pub group: G,
     pub views: Views,
@@ -103,7 +103,7 @@ impl<G: RaftMember> Reconciler<G> {
                 Some(view) => self.ended(&view, number.is_multiple_of(ALL)).await,
                 None => Vec::new(),
             };
-            // A heartbeat may have come in the meantime.
+            // A heartbeat may have arrived in the meantime.
             let view = self.view(&ended);
             if let Some(action) = view.and_then(|view| planner.next_action(&view)) {
                 if self.spawn_guarded(action, &guarded_log) {
@@ -147,7 +147,7 @@ impl<G: RaftMember> Reconciler<G> {
         true
     }
 
-    /// `None` while another node leads. `ended` are nodes whose process has ended.
+    /// `None` unless this node is the leader. `exited` lists the nodes whose process has exited.
     fn view(&self, ended: &[NodeId]) -> Option<ClusterView> {
         let (me, now) = (self.group.me(), self.group.now());
         let RaftStatus {
@@ -206,10 +206,10 @@ impl<G: RaftMember> Reconciler<G> {
         }
     }
 
-    /// The nodes that miss a heartbeat because their process has ended: its connections were
+    /// The nodes that miss a heartbeat because their process has exited: its connections were
     /// closed, and its port refuses new ones. Silence alone proves nothing. The other nodes are
-    /// pinged now and then, so that there is a connection that can be closed. A firewall between
-    /// nodes should drop packets, not reject them.
+    /// pinged periodically, so that there is a connection whose closing can be observed. A firewall
+    /// between nodes should drop packets, not reject them.
     async fn ended(&self, view: &ClusterView, all: bool) -> Vec<NodeId> {
         let is_due =
             |member: &&MemberView| view.is_up(member) && (all || view.silence(member) > MISSED);
@@ -272,8 +272,7 @@ impl<G: RaftMember> Reconciler<G> {
         }
     }
 
-    /// Removes one slice of sessions after the other, until it is time to look at the cluster
-    /// again.
+    /// Removes the sessions batch by batch, until the next reconciliation round is due.
     async fn end_sessions(&self, node: Uuid, incarnation: u64) -> Result<(), String> {
         let until = self.group.now() + INTERVAL;
         while self.group.now() < until
@@ -293,7 +292,8 @@ impl<G: RaftMember> Reconciler<G> {
             .map_err(|error| error.to_string())
     }
 
-    /// Writes to the log only if this node still leads: a new leader decides for itself.
+    /// Writes to the log only if this node is still the leader, because a new leader decides for
+    /// itself.
     async fn write(&self, command: Nodes) -> Result<(), String> {
         let payload = local_node::encode(&self.group, &self.views, Uuid::new_v4(), command, None)
             .map_err(|error| format!("{error:?}"))?;

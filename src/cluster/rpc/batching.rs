@@ -1,6 +1,6 @@
-//! Lets many callers share one query.
+//! Coalesces concurrent queries.
 //!
-//! While a query runs, everybody who comes waits for the next one, together.
+//! All callers that arrive while a query is in flight share the next one.
 
 use std::future::Future;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,7 +10,7 @@ use futures_util::future::{BoxFuture, Shared};
 
 type Round<T> = Shared<BoxFuture<'static, T>>;
 
-/// A caller gets the answer to a query that was sent after the call. Clones share the queries.
+/// Gives each caller the result of a query that was sent after its call. Clones share the queries.
 #[derive(Clone)]
 pub struct CoalescedQuery<T: Clone> {
     state: Arc<Mutex<State<T>>>,
@@ -19,7 +19,7 @@ pub struct CoalescedQuery<T: Clone> {
 struct State<T: Clone> {
     /// The last query that was sent.
     asked: Option<Round<T>>,
-    /// It is sent when that one is answered.
+    /// The query to send once `in_flight` completes.
     next: Option<Round<T>>,
 }
 
@@ -35,7 +35,7 @@ impl<T: Clone> Default for CoalescedQuery<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
-    /// Joins the next query, and creates it with `ask` if nobody has.
+    /// Joins the next query, creating it with `query` if there is none yet.
     pub fn join<A, F>(&self, ask: A) -> impl Future<Output = T> + Send + use<A, F, T>
     where
         A: FnOnce() -> F + Send + 'static,
@@ -88,7 +88,7 @@ mod tests {
         assert!((&mut first).now_or_never().is_none());
         let (mut second, mut third) = (join(), join());
         assert!((&mut second).now_or_never().is_none() && (&mut third).now_or_never().is_none());
-        assert_eq!(asked.load(Ordering::Relaxed), 1, "one question at a time");
+        assert_eq!(asked.load(Ordering::Relaxed), 1, "one query at a time");
         answers.add_permits(1);
         assert_eq!(first.await, 0);
         answers.add_permits(1);
@@ -98,7 +98,7 @@ mod tests {
         assert_eq!(
             join().await,
             2,
-            "a question nobody waited for is asked by who comes next"
+            "an abandoned query is sent by the next caller"
         );
     }
 }

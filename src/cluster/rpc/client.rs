@@ -1,4 +1,4 @@
-//! Calls other nodes, over connections apart from Raft's own.
+//! Client for RPCs to other nodes, on connections separate from Raft's own.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,29 +24,29 @@ use crate::wire::cluster::{
 };
 use crate::wire::{Dialer, Name, NodeName};
 
-/// The longest message in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
+/// The maximum message size in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
 pub const LONGEST_MESSAGE: usize = 64 * 1024 * 1024;
 /// The flow-control window of a connection for files, in bytes.
 const FILE_WINDOW: u32 = 1024 * 1024;
-/// How long the leader may take to ask a majority.
+/// The timeout for short RPCs, which includes the leader's round trip to a quorum.
 const CONFIRMING: Duration = Duration::from_secs(2);
-/// How fast an answer has to be to tell the time.
+/// A heartbeat response that takes longer than this is not used to adjust cluster time.
 const TIMELY: Duration = Duration::from_millis(1500);
-/// How long a change of the membership may take.
+/// The timeout for membership changes and other administrative RPCs.
 const ACTING: Duration = Duration::from_secs(15);
 
-/// Clones share the connections.
+/// An RPC client for all peers. Clones share the connections.
 #[derive(Clone)]
 pub struct PeerClient {
     inner: Arc<Inner>,
 }
 
 struct Inner {
-    /// Connections run here, for the first caller may be a thread that ends sooner.
+    /// Connections run on this runtime, because the first caller's thread may exit earlier.
     runtime: Handle,
     dialer: Dialer,
     cluster: Uuid,
-    /// With the address that each leads to.
+    /// The connections to each peer, with the address that they were opened to.
     ways: Mutex<HashMap<NodeId, Way>>,
 }
 
@@ -120,17 +120,17 @@ impl PeerClient {
         self.inner.dialer.channel(&address.at, self.name(node))
     }
 
-    /// A new connection for the bytes of files. Whoever reads them slowly keeps few in memory.
+    /// A new connection for file contents. Its small window limits buffering for a slow reader.
     pub fn channel_for_files(&self, node: NodeId, address: &Address) -> Channel {
         let _entered = self.inner.runtime.enter();
         let dialer = &self.inner.dialer;
         dialer.channel_with(&address.at, self.name(node), FILE_WINDOW)
     }
 
-    /// Sends a proposal to the leader; the index at which it was applied.
+    /// Sends a proposal to the leader and returns the index at which it was applied.
     ///
     /// # Errors
-    /// [`RaftCallError::Retry`]: it may be in the log or not.
+    /// [`RaftCallError::Retry`]: the proposal may or may not be in the log.
     pub async fn propose(
         &self,
         leader: NodeId,
@@ -154,7 +154,7 @@ impl PeerClient {
     }
 
     /// # Errors
-    /// The leader cannot be reached, is not sure to lead, or does not know this node.
+    /// The leader is unreachable, cannot confirm its leadership, or does not know this node.
     pub async fn heartbeat(
         &self,
         leader: NodeId,
@@ -164,22 +164,22 @@ impl PeerClient {
         let mut client = self.way(leader, address).client;
         let begun = Instant::now();
         let answer = within(CONFIRMING, client.heartbeat(heartbeat)).await?;
-        // An answer that took long says little about the time.
+        // The timestamp in a slow response is too imprecise.
         if let Some(time) = answer.time.filter(|_| begun.elapsed() < TIMELY) {
             clock::agree_on(Timestamp(time));
         }
         answer
             .index
-            .ok_or_else(|| Status::unavailable("the node is not sure to lead"))
+            .ok_or_else(|| Status::unavailable("the node cannot confirm its leadership"))
     }
 
-    /// Waits for the answer without a limit.
+    /// Waits for the response without a timeout.
     pub async fn ping(&self, node: NodeId, address: &Address) -> Result<(), Status> {
         let mut client = self.way(node, address).pings;
         client.ping(PingRequest {}).await.map(drop)
     }
 
-    /// A voter that does not answer does not suspect the leader.
+    /// Asks a voter whether it suspects the leader. No response counts as no.
     pub async fn suspects(&self, voter: NodeId, address: &Address, leader: NodeId) -> bool {
         let mut client = self.way(voter, address).pings;
         within(CONFIRMING, client.suspects(SuspectsRequest { leader }))
@@ -187,7 +187,7 @@ impl PeerClient {
             .is_ok_and(|answer| answer.suspects)
     }
 
-    /// Asks the leader for a share of a limit.
+    /// Requests a share of a quota from the leader.
     pub async fn share(
         &self,
         leader: NodeId,
@@ -209,7 +209,7 @@ impl PeerClient {
         within(limit, client.status(request)).await
     }
 
-    /// Asks the leader to add a node, or to note its new address.
+    /// Asks the leader to add a node, or to record its new address.
     pub async fn join(
         &self,
         leader: NodeId,
@@ -220,7 +220,7 @@ impl PeerClient {
         within(ACTING, client.join(request)).await
     }
 
-    /// Asks who answers at this address.
+    /// Identifies the node at this address.
     pub async fn probe(&self, at: &str) -> Result<ProbeResponse, Status> {
         within(
             CONFIRMING,
@@ -231,7 +231,7 @@ impl PeerClient {
         .await
     }
 
-    /// Asks the node at this address to pass the request on to the leader. It must be in this
+    /// Asks the node at this address to forward the request to the leader. It must belong to this
     /// cluster.
     pub async fn join_via(&self, at: &str, request: JoinRequest) -> Result<JoinResponse, Status> {
         let probed = self.probe(at).await?;
@@ -272,18 +272,18 @@ impl PeerClient {
     }
 }
 
-/// The answer, or an error after `limit`.
+/// The response, or an error after `limit`.
 pub async fn within<T>(
     limit: Duration,
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<T, Status> {
     match timeout(limit, call).await {
         Ok(answer) => answer.map(Response::into_inner),
-        Err(_) => Err(Status::deadline_exceeded("no answer in time")),
+        Err(_) => Err(Status::deadline_exceeded("the request timed out")),
     }
 }
 
-/// A client for a node of which only the address is known.
+/// A client for a node known only by its address.
 pub fn seed(dialer: &Dialer, at: &str) -> ClusterClient<Channel> {
     ClusterClient::new(dialer.channel(at, Name::Member))
 }

@@ -1,4 +1,4 @@
-//! Calls to other nodes.
+//! RPCs to other nodes.
 
 pub mod batching;
 pub mod client;

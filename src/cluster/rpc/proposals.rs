@@ -1,4 +1,4 @@
-//! Sends proposals to the leader over one stream, many in one message.
+//! Forwards proposals to the leader in batches over one gRPC stream.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,13 +14,13 @@ use crate::cluster::raft_group::RaftCallError;
 use crate::wire::cluster::cluster_client::ClusterClient;
 use crate::wire::cluster::{Answer, Answers, Proposal, Proposals};
 
-/// The most proposals that wait to be sent.
+/// The maximum number of proposals queued for sending.
 const WAITING: usize = 1024;
-/// The most proposals in one message,
+/// The maximum number of proposals in one message.
 const TOGETHER: usize = 256;
-/// and the most bytes, unless a single proposal has more.
+/// The maximum bytes in one message, unless a single proposal is larger.
 const BYTES: usize = 1024 * 1024;
-/// The most messages that wait to be sent.
+/// The maximum number of messages queued for sending.
 const MESSAGES: usize = 4;
 
 type Waiter = oneshot::Sender<Option<u64>>;
@@ -30,10 +30,11 @@ struct Ask {
     waiter: Waiter,
 }
 
-/// Opens the stream when it is needed, and again after it broke. Clones share it.
+/// Opens the stream on demand, and reopens it after a failure. Clones share it.
 #[derive(Clone)]
 pub struct ProposalStream {
-    /// The stream runs here, for the first caller may be a thread that is busy or ends sooner.
+    /// The stream runs on this runtime, because the first caller's thread may be busy or exit
+    /// earlier.
     runtime: Handle,
     client: ClusterClient<Channel>,
     asks: Arc<Mutex<Option<mpsc::Sender<Ask>>>>,
@@ -51,7 +52,7 @@ impl ProposalStream {
     /// The index at which the proposal was applied.
     ///
     /// # Errors
-    /// [`RaftCallError::Retry`]: it may be in the log or not.
+    /// [`RaftCallError::Retry`]: the proposal may or may not be in the log.
     pub async fn propose(&self, payload: Bytes) -> Result<u64, RaftCallError> {
         let (waiter, answer) = oneshot::channel();
         self.asks()
@@ -73,7 +74,7 @@ impl ProposalStream {
     }
 }
 
-/// Ends when the stream breaks. Callers that still wait are told to retry.
+/// Runs until the stream fails. Callers that are still waiting then get a retryable error.
 async fn run(mut client: ClusterClient<Channel>, mut asks: mpsc::Receiver<Ask>) {
     let (out, outgoing) = mpsc::channel(MESSAGES);
     let answers = match client.propose(ReceiverStream::new(outgoing)).await {
@@ -95,7 +96,7 @@ async fn exchange(
         tokio::select! {
             taken = asks.recv_many(&mut batch, TOGETHER) => {
                 if taken == 0 {
-                    return Ok(()); // the pipe itself is gone
+                    return Ok(()); // the `ProposalStream` was dropped
                 }
                 for message in messages(batch.drain(..), &mut tickets, &mut waiting) {
                     out.send(message).await.map_err(|_| Status::unavailable("the stream of proposals is closed"))?;
@@ -105,7 +106,7 @@ async fn exchange(
                 let answered = answered?.ok_or_else(|| Status::unavailable("the leader ended the stream of proposals"))?;
                 for Answer { ticket, index } in answered.answers {
                     let waiter = waiting.remove(&ticket);
-                    let _ = waiter.map(|waiter| waiter.send(index)); // whoever waited may have given up
+                    let _ = waiter.map(|waiter| waiter.send(index)); // the caller may have given up
                 }
             }
         }

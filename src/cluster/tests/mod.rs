@@ -1,3 +1,3 @@
-//! Tests of the cluster's rules in a simulated network.
+//! Tests of the cluster logic on a simulated network.
 
 mod sim;

@@ -1,7 +1,7 @@
-//! A line of a file of HSQLDB, which is one statement.
+//! Parses one line of an HSQLDB script or log, which is one statement.
 //!
-//! Texts are ASCII: other letters, and line breaks, are written as `\u` with the number of a UTF-16
-//! unit. All other backslashes stand for themselves.
+//! Strings are ASCII: other characters and line breaks are escaped as `\u` with a UTF-16 code unit.
+//! All other backslashes are literal.
 
 use crate::import::problem::{Problem, Result};
 
@@ -22,17 +22,17 @@ impl Value {
     }
 }
 
-/// How the definition of a table begins, and whether its rows are in another file.
+/// The prefixes of table definitions, and whether the table's rows are in another file.
 const CREATED: [(&str, bool); 3] = [
     ("CREATE TABLE ", false),
     ("CREATE MEMORY TABLE ", false),
     ("CREATE CACHED TABLE ", true),
 ];
 
-/// Names are in small letters.
+/// A parsed statement. Names are in lowercase.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Line {
-    /// A table, its columns, and whether their texts are elsewhere.
+    /// A table and its columns, each with whether it is a LOB.
     Create(String, Vec<(String, bool)>),
     /// A table whose rows are in another file.
     Cached(String),
@@ -40,14 +40,14 @@ pub enum Line {
     /// The row in which these columns have these values.
     Delete(String, Vec<(String, Value)>),
     Commit,
-    /// How many KiB a block of long texts has.
+    /// The size of a LOB block in KiB.
     Scale(u64),
 }
 
 impl Line {
-    /// `None` if the line is about something else.
+    /// Returns `None` for statements that are irrelevant to the import.
     pub fn parse(text: &str) -> Result<Option<Self>> {
-        // Which client has sent it.
+        // Skip the comment that identifies the session.
         let text = match text.strip_prefix("/*") {
             Some(rest) => rest.split_once("*/").map_or("", |(_, text)| text),
             None => text,
@@ -68,7 +68,7 @@ impl Line {
             let (table, tests) = rest.split_once(" WHERE ").ok_or_else(damaged)?;
             return Ok(Some(Self::Delete(name(table), conditions(tests)?)));
         }
-        // In the log this is as the client has written it.
+        // The log has the statement as the client wrote it, in any letter case.
         let created = CREATED.iter().find_map(|(start, is_cached)| {
             let (found, rest) = text.split_at_checked(start.len())?;
             found
@@ -127,7 +127,7 @@ fn columns(body: &str) -> Vec<(String, bool)> {
     parts.into_iter().filter_map(column).collect()
 }
 
-/// Takes a value from the beginning of a text.
+/// Parses a value at the start of the text, and returns the rest.
 fn value(text: &str) -> Result<(Value, &str)> {
     let Some(quoted) = text.strip_prefix('\'') else {
         let end = text.find([',', ' ']).unwrap_or(text.len());
@@ -182,7 +182,7 @@ fn conditions(mut text: &str) -> Result<Vec<(String, Value)>> {
     }
 }
 
-/// Letters that are written as numbers.
+/// Decodes `\u` escapes.
 fn letters(text: &str) -> String {
     if !text.contains("\\u") {
         return text.to_owned();

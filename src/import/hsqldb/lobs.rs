@@ -1,4 +1,5 @@
-//! Long texts: a row has only their number, and they are in blocks of another file.
+//! Large objects (LOBs): a row has only the LOB's id, and the content is in blocks of the `.lobs`
+//! file.
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -9,16 +10,16 @@ use std::path::PathBuf;
 use super::line::Value;
 use crate::import::problem::{Problem, Result};
 
-/// The longest text that is read, in bytes.
+/// The maximum size of a LOB, in bytes.
 const TEXT_MAX: u64 = 256 << 20;
 
 pub struct Lobs {
     path: PathBuf,
-    /// The bytes of a block.
+    /// The block size in bytes.
     block: u64,
-    /// For each text: its blocks, as offset within the text, address in the file, and count.
+    /// The extents of each LOB: offset within the LOB, address in the file, and block count.
     blocks: HashMap<String, Vec<(u64, u64, u64)>>,
-    /// How many letters each text has.
+    /// The length of each LOB in UTF-16 code units.
     lengths: HashMap<String, u64>,
 }
 
@@ -36,7 +37,7 @@ impl Lobs {
         self.block = kibibytes.clamp(1, 1024) << 10;
     }
 
-    /// Takes a row of one of the two tables that say where texts are.
+    /// Records a row of one of the two system tables that locate LOBs.
     pub fn note(&mut self, table: &str, values: &[Value]) {
         let number = |at: usize| match values.get(at) {
             Some(Value::Number(number)) => number.parse::<u64>().ok(),
@@ -58,7 +59,7 @@ impl Lobs {
     pub fn text(&self, lob: &str) -> Result<String> {
         let missing = || {
             Problem::new(format!(
-                "the long text {lob} of the embedded database is missing"
+                "the large object {lob} of the embedded database is missing"
             ))
         };
         let length = *self.lengths.get(lob).ok_or_else(missing)?;

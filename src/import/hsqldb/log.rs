@@ -1,6 +1,6 @@
-//! What has changed since the rows were written: rows come and go, one on each line.
+//! Replays HSQLDB's `.log`: the rows inserted and deleted since the last checkpoint, one per line.
 //!
-//! A changed row goes and comes again. What stands behind the last `COMMIT` does not count.
+//! An update is a delete followed by an insert. Statements after the last `COMMIT` are ignored.
 
 use std::collections::HashMap;
 use std::io::BufRead;
@@ -10,17 +10,18 @@ use super::lobs::Lobs;
 use super::{Tables, each_line, note};
 use crate::import::problem::Result;
 
-/// The values of some columns of a row, by which it is found.
+/// The values of the columns that identify a row.
 type Key = Vec<Value>;
 
 #[derive(Default)]
 struct Changes {
-    /// The columns by which rows of this table are found. They are always the same.
+    /// The columns that identify rows of this table in `DELETE` statements. They are always the
+    /// same.
     by: Vec<String>,
-    /// The rows that the log has brought. Those that are gone again are empty.
+    /// The rows that the log inserted. Those that it deleted again are empty.
     rows: Vec<Vec<Value>>,
     places: HashMap<Key, Vec<usize>>,
-    /// Rows that are gone, and how many of each.
+    /// The rows deleted from the script, with a count for each key.
     gone: HashMap<Key, usize>,
 }
 
@@ -61,8 +62,8 @@ impl Log {
             }
             Ok(())
         });
-        // A server that was killed has written a part of its last line. Damage before that line would
-        // silently lose the changes after it.
+        // A killed server may have written only part of its last line, which is tolerated. Ignoring
+        // damage before that line would silently lose the changes after it.
         match read {
             Err(_) if !is_refused && input.fill_buf()?.is_empty() => Ok(()),
             read => read.map(drop),
@@ -88,7 +89,7 @@ impl Log {
         }
     }
 
-    /// Whether a row of before is gone. Each one counts once.
+    /// Whether the log deletes this row of the script. Each deletion matches once.
     pub fn deletes(&mut self, table: &str, values: &[Value], tables: &Tables) -> bool {
         let Some(changes) = self
             .tables
@@ -107,7 +108,7 @@ impl Log {
         }
     }
 
-    /// The rows that are new, in the order in which they came.
+    /// The inserted rows, in log order within each table.
     pub fn inserted(self) -> impl Iterator<Item = (String, Vec<Value>)> {
         self.tables.into_iter().flat_map(|(table, changes)| {
             let rows = changes.rows.into_iter().filter(|row| !row.is_empty());

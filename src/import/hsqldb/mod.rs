@@ -1,7 +1,7 @@
-//! The embedded database of Openfire: a folder with the files of HSQLDB 2.
+//! Reads Openfire's embedded database, a folder with the files of HSQLDB 2.
 //!
-//! `.script` has all rows of the last time that the database was closed, `.log` what has changed
-//! since, and `.lobs` the long texts.
+//! `.script` has all rows as of the last checkpoint, `.log` the changes since then, and `.lobs` the
+//! large objects (LOBs).
 
 mod line;
 mod lobs;
@@ -23,7 +23,7 @@ use line::{Line, Value};
 use lobs::Lobs;
 use log::Log;
 
-/// The columns of a table, and which of them have long texts elsewhere.
+/// The columns of a table, and which of them are LOBs.
 #[derive(Clone)]
 struct Table {
     columns: Columns,
@@ -32,7 +32,7 @@ struct Table {
 
 type Tables = HashMap<String, Table>;
 
-/// The file with the rows in a folder, if it has the database of Openfire.
+/// The `.script` file in a folder, if the folder contains Openfire's database.
 pub fn script(folder: &Path) -> Option<PathBuf> {
     let places = [folder.to_owned(), folder.join("embedded-db")];
     places
@@ -41,9 +41,9 @@ pub fn script(folder: &Path) -> Option<PathBuf> {
         .find(|file| file.is_file())
 }
 
-/// The file with the rows, and the one with what has changed since. When the database is closed, or
-/// from time to time, the rows are written anew. A server that was killed meanwhile has left the old
-/// files behind, and its properties say which ones count.
+/// The script file, and the log file if it applies. A checkpoint, at shutdown or periodically,
+/// rewrites the script. A server that was killed during one leaves both old and new files, and
+/// `.properties` says which are valid.
 fn files(script: &Path) -> (PathBuf, Option<PathBuf>) {
     let properties = fs::read_to_string(script.with_extension("properties")).unwrap_or_default();
     let mut lines = properties.lines();
@@ -66,7 +66,7 @@ fn open(file: &Path) -> Result<BufReader<Input>> {
     Ok(BufReader::new(Input::new(input)?))
 }
 
-/// Reads the database whose `.script` this is. `wrap` sees the bytes of that file.
+/// Reads the database with this `.script` file. `wrap` wraps the reader of that file.
 ///
 /// # Errors
 /// Files are missing or damaged.
@@ -76,7 +76,7 @@ pub fn read<S: Sink>(
     sink: &mut S,
 ) -> Result<()> {
     let (rows, changes) = files(script);
-    // The first reading finds where long texts are, and which tables there are.
+    // The first pass collects the table definitions and the locations of LOBs.
     let mut tables = Tables::new();
     let mut lobs = Lobs::new(script.with_extension("lobs"));
     let is_empty = each_line(open(&rows)?, |line| note(&line, &mut tables, &mut lobs))?;
@@ -106,7 +106,7 @@ pub fn read<S: Sink>(
     Ok(())
 }
 
-/// Gives each line that is of interest, and returns whether there was none at all.
+/// Calls `each` for every relevant line. Returns whether the input was empty.
 fn each_line(mut input: impl BufRead, mut each: impl FnMut(Line) -> Result<()>) -> Result<bool> {
     let mut text = String::new();
     loop {
@@ -123,7 +123,7 @@ fn each_line(mut input: impl BufRead, mut each: impl FnMut(Line) -> Result<()>) 
     }
 }
 
-/// Remembers what is needed to understand other lines.
+/// Records table definitions and LOB metadata, which are needed to interpret other lines.
 fn note(line: &Line, tables: &mut Tables, lobs: &mut Lobs) -> Result<()> {
     match line {
         Line::Create(name, columns) => {
@@ -136,7 +136,7 @@ fn note(line: &Line, tables: &mut Tables, lobs: &mut Lobs) -> Result<()> {
         }
         Line::Cached(name) if name.starts_with("of") => {
             return Err(Problem::new(format!(
-                "the table {name} is in openfire.data, which cannot be read: make a dump with the tools of the database"
+                "the table {name} is in openfire.data, which cannot be read: create a dump with the database's own tools"
             )));
         }
         Line::Scale(kibibytes) => lobs.scale(*kibibytes),
@@ -160,7 +160,7 @@ fn give<S: Sink>(
     };
     if columns.len() != values.len() {
         return Err(Problem::new(format!(
-            "a row of {table} does not fit its table: start Openfire once more, stop it, and copy the folder again"
+            "a row of {table} does not match the table's columns: start Openfire once more, stop it, and copy the folder again"
         )));
     }
     let value = |(value, is_lob): (Value, &bool)| match value {

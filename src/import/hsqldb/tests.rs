@@ -1,4 +1,4 @@
-//! The folder of the embedded database, as a stopped or a killed server leaves it.
+//! Tests with the embedded database as a stopped or killed server leaves it.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::import::sql::tests::Rows;
 
-/// A text as HSQLDB writes it.
+/// A string literal as HSQLDB writes it.
 fn written(text: &str) -> String {
     let mut out = String::from("'");
     let mut units = text.encode_utf16().peekable();

@@ -1,4 +1,4 @@
-//! Accounts: their keys and passwords, properties and locks.
+//! Converts accounts with their credentials, passwords, properties and lockouts.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -14,7 +14,7 @@ use crate::import::privacy::{PrivacyLists, StoredList};
 use crate::import::row::{Row, fitting};
 use crate::stream::Element;
 
-/// The mechanisms that accounts can use here.
+/// The SCRAM mechanisms that Hearth supports.
 const MECHANISMS: [&str; 2] = ["SCRAM-SHA-1", "SCRAM-SHA-256"];
 
 /// The account that Openfire's schema creates, and its publicly known password.
@@ -27,7 +27,7 @@ fn has_default_password(name: &Localpart, password: Option<&str>, keys: &[Creden
         && (password == Some(default) || keys.iter().any(|key| key.verify(default)))
 }
 
-/// The keys in a row, if it has any.
+/// The SCRAM credential in a row, if any.
 fn keys(row: &Row) -> Option<Credential> {
     let rounds = row
         .number("iterations")
@@ -47,10 +47,10 @@ impl Openfire {
         for row in self.take_if_used("ofuser", "user") {
             let given = row.name("username").to_owned();
             let Some(name) = prepared(&given) else {
-                self.report.lose(given, "no legal username");
+                self.report.lose(given, "not a valid username");
                 continue;
             };
-            // Openfire itself finds accounts by the prepared name alone.
+            // Openfire itself looks up accounts only by the normalized name.
             let other = match *name == *given {
                 true => rows.insert(name, row),
                 false if rows.contains_key(&name) => Some(row),
@@ -120,7 +120,7 @@ impl Openfire {
             if password.is_none() && credentials.is_empty() && encrypted.is_some() {
                 let why = match key {
                     Some(_) => {
-                        "has an encrypted password that cannot be read: name Openfire's file conf/security.xml with --security-xml, or set a new one afterwards"
+                        "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
                     }
                     None => {
                         "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
@@ -151,7 +151,7 @@ impl Openfire {
         for (name, end) in &locks {
             if let Some(end) = end.filter(|_| self.is_known(name)) {
                 let why = format!(
-                    "is locked until {}; here a lock does not end by itself",
+                    "is locked until {}; in Hearth a lockout does not expire",
                     end.to_stamp()
                 );
                 self.report.lose(name.to_string(), why);
@@ -202,20 +202,21 @@ impl Openfire {
         }
     }
 
-    /// When people were online last. Openfire also keeps the words with which they left.
+    /// Converts last-seen times. The last presence status, which Openfire also keeps, is not
+    /// imported.
     fn settle_seen(&mut self) {
         for row in self.take("ofpresence") {
             let Some(at) = row.time("offlinedate") else {
                 continue;
             };
-            if let Some(name) = self.owner(row.name("username"), "a last time online") {
+            if let Some(name) = self.owner(row.name("username"), "a last-seen time") {
                 let username = name.to_string();
                 self.then.push(Line::Seen(Seen { username, at }));
             }
         }
     }
 
-    /// With which key passwords are encrypted. It may be encrypted itself.
+    /// The key that encrypts passwords. It may itself be encrypted.
     fn password_key(&self) -> Option<String> {
         let mut rows = self.rows("ofproperty").iter();
         let row = rows.find(|row| row.name("name") == "passwordKey")?;
@@ -239,7 +240,7 @@ impl Openfire {
         }
     }
 
-    /// Locked accounts, and until when they are locked if that ends.
+    /// The locked accounts, each with the end of its lockout, if any.
     fn locks(&mut self) -> BTreeMap<Localpart, Option<Timestamp>> {
         let now = Timestamp::now();
         let flags = self.take("ofuserflag").into_iter();
@@ -248,7 +249,7 @@ impl Openfire {
         let mut locked = BTreeMap::new();
         for row in locks {
             if row.time("starttime").is_some_and(|start| start > now) {
-                let why = "is to be locked later, which Hearth does not do by itself";
+                let why = "has a scheduled lockout, which Hearth does not support";
                 self.report.lose(row.name("username"), why);
             } else if let Some(name) = prepared(row.name("username")) {
                 locked.insert(name, row.time("endtime"));

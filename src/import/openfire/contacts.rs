@@ -1,4 +1,4 @@
-//! Contact lists, and requests that wait for an answer.
+//! Converts rosters and pending subscription requests.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -10,12 +10,12 @@ use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::import::row::{Row, fitting};
 use crate::state::rosters::Subscription;
 
-/// The rows of both tables. There may be millions, so they are kept small.
+/// The rows of `ofRoster` and `ofRosterGroups`, in compact form because there may be millions.
 #[derive(Default)]
 pub struct Contacts {
-    /// By the name as it is in the table.
+    /// Entries by the owner's username as stored.
     lists: BTreeMap<String, Vec<(i64, Entry)>>,
-    /// For each contact: the place of a group in its list, and the name.
+    /// The rank and name of each roster group, by roster item id.
     groups: HashMap<i64, Vec<(i64, String)>>,
 }
 
@@ -34,7 +34,7 @@ impl Contacts {
             1 => Subscription::To,
             2 => Subscription::From,
             3 => Subscription::Both,
-            _ => return, // it was removed
+            _ => return, // the item was removed
         };
         let owner = row.take("username").unwrap_or_default();
         let jid = row.take("jid").unwrap_or_default();
@@ -43,7 +43,7 @@ impl Contacts {
             let stanza = row.take("stanza").unwrap_or_default();
             list.push((id, Entry::Request(jid.clone(), stanza)));
             if !asks && subscription == Subscription::None {
-                return; // the user has not answered, so it is no contact
+                return; // only a pending request, not a roster item
             }
         }
         let contact = Contact {
@@ -96,7 +96,7 @@ impl Openfire {
             if let Err(why) = check::roster(roster.clone()) {
                 self.report.lose(
                     name.to_string(),
-                    format!("the contact list cannot come over: {why}"),
+                    format!("the roster cannot be imported: {why}"),
                 );
                 continue;
             }
@@ -107,7 +107,7 @@ impl Openfire {
         }
     }
 
-    /// One contact that cannot be here must not keep all others away.
+    /// Drops invalid and duplicate entries, so that one of them does not fail the whole roster.
     fn drop_bad_contacts(&mut self, owner: &str, roster: &mut Roster, domain: &Domain) {
         let report = &mut self.report;
         let mut known = HashSet::new();
@@ -115,19 +115,19 @@ impl Openfire {
             Ok(jid) => {
                 if !known.insert(jid.clone()) {
                     let contact = format!("{} of {owner}", contact.jid);
-                    report.lose(contact, "a contact that is in the list twice; the first one stays");
+                    report.lose(contact, "a contact that is in the list twice; the first entry is kept");
                     return false;
                 }
                 let other = jid.domain();
                 let is_near = other == domain.as_str() || other.ends_with(&format!(".{domain}"));
                 if !is_near {
-                    report.lose(jid.to_string(), "contact at another server, which stays silent: Hearth speaks to no other servers");
+                    report.lose(jid.to_string(), "a contact on another server, which is unreachable: Hearth does not support federation");
                 }
                 true
             }
             Err(_) => {
                 let contact = format!("{} of {owner}", contact.jid);
-                report.lose(contact, "no address, so the contact is left out");
+                report.lose(contact, "not a valid JID, so the contact is skipped");
                 false
             }
         });
@@ -135,7 +135,7 @@ impl Openfire {
             let is_good = BareJid::parse(from).is_ok();
             if !is_good {
                 let request = format!("{from} to {owner}");
-                report.lose(request, "no address, so the request is left out");
+                report.lose(request, "not a valid JID, so the request is skipped");
             }
             is_good
         });

@@ -1,5 +1,5 @@
-//! XML that belongs to accounts: vCards, and private storage as it was before 4.3. Rooms have their
-//! vCards in the same table, under their addresses.
+//! Converts per-account XML: vCards, and private storage as Openfire kept it before 4.3. Room
+//! vCards are in the same table, under the room's JID.
 
 use std::collections::BTreeMap;
 
@@ -13,10 +13,10 @@ use crate::stream::{Element, ns};
 
 #[derive(Default)]
 pub struct Documents {
-    /// How many things each user or room has.
+    /// The number of documents of each user or room.
     vcards: BTreeMap<String, u64>,
     elements: BTreeMap<String, u64>,
-    /// What cannot come over, by its owner.
+    /// The owners of documents that cannot be imported intact, each with the reason.
     bad: Vec<(String, String)>,
 }
 
@@ -32,7 +32,7 @@ impl Documents {
         let checked = match is_vcard {
             true => {
                 if document.xml.len() > check::VCARD_MAX {
-                    let why = "a vCard that is too large, and loses its picture";
+                    let why = "a vCard that is too large, so its photo is removed";
                     self.bad.push((owner.clone(), why.into()));
                 }
                 check::vcard_element(&mended(document).xml).map(drop)
@@ -51,12 +51,12 @@ impl Documents {
     }
 }
 
-/// Whether the owner is a room: names of users have no such sign.
+/// Whether the owner is a room. Usernames contain no `@`.
 fn is_room(owner: &str) -> bool {
     owner.contains('@')
 }
 
-/// A vCard that is too large loses its picture. Some old clients have left out the namespace.
+/// Removes the photo from an oversized vCard, and adds the namespace that some old clients omit.
 fn mended(document: Document) -> Document {
     let text = document.xml.trim();
     let is_large = text.len() > check::VCARD_MAX;
@@ -108,7 +108,7 @@ impl Openfire {
         self.report.count("elements of private storage", elements);
     }
 
-    /// The same for rooms, which are known now.
+    /// Reports room vCards. It must run after the rooms are converted.
     pub(super) fn settle_room_vcards(&mut self) {
         let Documents { vcards, bad, .. } = std::mem::take(&mut self.documents);
         for (room, why) in bad {
@@ -141,7 +141,7 @@ impl Openfire {
             .then_some(Line::RoomVcard(vcard))
     }
 
-    /// What a row is here; `None` if it cannot come over.
+    /// Converts a row to an import line. `None` if it cannot be imported.
     pub(super) fn document(&self, table: &str, mut row: Row) -> Option<Line> {
         let is_vcard = table == "ofvcard";
         let column = if is_vcard { "vcard" } else { "privatedata" };

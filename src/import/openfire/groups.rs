@@ -1,4 +1,4 @@
-//! Groups, and who sees them in contact lists.
+//! Converts groups and their shared roster settings.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -10,9 +10,9 @@ use crate::base::jid::Domain;
 use crate::base::userref::user_reference;
 use crate::state::groups::Sharing;
 
-/// How the properties begin that are about contact lists.
+/// The prefix of the shared roster properties.
 const SHARED: &str = "sharedRoster.";
-/// The property that says in whose contact lists a group is.
+/// The property that says in whose rosters a group appears.
 const SHOWN: &str = "sharedRoster.showInRoster";
 const LISTED: &str = "sharedRoster.groupList";
 const DISPLAYED: &str = "sharedRoster.displayName";
@@ -61,7 +61,7 @@ impl Openfire {
                 row.take("name").unwrap_or_default(),
             );
             if !key.1.starts_with(SHARED) {
-                let why = "a property of a group; here groups have none";
+                let why = "a property of a group; Hearth's groups have no properties";
                 self.report.lose(format!("{} of {}", key.1, key.0), why);
                 continue;
             }
@@ -80,7 +80,8 @@ impl Openfire {
                 shared, sharing, ..
             } = sharing_of(&name, &properties, exists);
             let [mut members, mut admins] = people.remove(&name).unwrap_or_default();
-            // Openfire may have somebody as both, who then is an administrator.
+            // Openfire may list a user as both member and administrator. The administrator role
+            // wins.
             let reference = |user: &String| user_reference(user, domain).ok();
             let also: HashSet<_> = admins.iter().filter_map(reference).collect();
             members.retain(|user| !reference(user).is_some_and(|user| also.contains(&user)));
@@ -90,7 +91,7 @@ impl Openfire {
                     if !is_good {
                         self.report.lose(
                             format!("{user} in {name}"),
-                            "no address, so the member is left out",
+                            "not a valid JID, so the member is skipped",
                         );
                     }
                     is_good
@@ -124,7 +125,7 @@ impl Openfire {
             }
         }
         for name in people.into_keys() {
-            let why = "has members, but is no group any more";
+            let why = "has members, but the group no longer exists";
             self.report.lose(name, why);
         }
     }

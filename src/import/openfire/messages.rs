@@ -1,7 +1,7 @@
-//! Messages of the past, and those that wait.
+//! Converts archived and offline messages.
 //!
-//! Openfire keeps what is said in rooms. Everything else is in the tables of the Monitoring plugin,
-//! which has the messages of rooms a second time.
+//! Openfire itself logs groupchat messages. All other history is in the tables of the Monitoring
+//! plugin, which also has a second copy of groupchat messages.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -20,25 +20,26 @@ const DAY: i64 = 24 * 3600 * 1000;
 
 #[derive(Default)]
 pub struct Messages {
-    /// The address of each room that comes over, by its number.
+    /// The JID of each imported room, by room id.
     rooms: HashMap<String, BareJid>,
-    /// The same addresses.
+    /// The same JIDs as a set.
     addresses: HashSet<String>,
-    /// The domains on which rooms are.
+    /// The domains of the chat services.
     pub services: HashSet<String>,
-    /// When Openfire itself began to keep what is said in rooms.
+    /// The time of the first message in Openfire's own room log.
     first_said: Option<i64>,
-    /// How many messages were said in each room, by its number.
+    /// The number of logged messages by room id.
     said: BTreeMap<String, u64>,
-    /// How many messages wait for each user.
+    /// The number of offline messages by user.
     waiting: BTreeMap<String, usize>,
-    /// How many others are no XML, or have no address.
+    /// The number of messages with malformed XML or without a sender or recipient.
     broken: u64,
-    /// How many have no time.
+    /// The number of messages without a timestamp.
     undated: u64,
-    /// How many were said by rooms themselves.
+    /// The number of messages sent by rooms themselves.
     by_rooms: u64,
-    /// Messages of the plugin: by the recipient at another domain, which may be a room, and the day.
+    /// Counts of the plugin's messages, by day and by recipient if that is on another domain, such
+    /// as a room.
     archived: BTreeMap<(String, i64), u64>,
 }
 
@@ -53,7 +54,7 @@ impl Messages {
         self.rooms.insert(id, room);
     }
 
-    /// Whether the room with this address comes over.
+    /// Whether the room with this JID is imported.
     pub fn has_room(&self, address: &BareJid) -> bool {
         self.addresses.contains(address.as_str())
     }
@@ -104,7 +105,7 @@ impl Messages {
                     self.broken += 1;
                     return;
                 }
-                // Private messages of a room are nowhere else.
+                // Only the plugin stores the private messages of a room.
                 let is_private = !row.name("ispmforjid").is_empty();
                 let is_near = is_private || domain_of(from) == domain_of(to);
                 let to = if is_near { "" } else { to };
@@ -115,13 +116,13 @@ impl Messages {
         }
     }
 
-    /// Whether Openfire itself has what was said in a room then.
+    /// Whether Openfire's own room log covers this time.
     fn is_said_then(&self, at: i64) -> bool {
         self.first_said.is_some_and(|first| at >= first)
     }
 }
 
-/// A message of which only the text was kept.
+/// Builds a stanza for a message of which only the body was stored.
 fn made(kind: &str, body: &str) -> String {
     format!(
         "<message type='{kind}'><body>{}</body></message>",
@@ -153,7 +154,7 @@ impl Openfire {
         for ((to, day), count) in &messages.archived {
             let is_room = messages.services.contains(domain_of(to));
             if is_room && first_day.is_some_and(|first| *day >= first) {
-                continue; // Openfire itself has them
+                continue; // duplicates of Openfire's own room log
             }
             match !is_room || messages.addresses.contains(to) {
                 true => past += count,
@@ -161,10 +162,10 @@ impl Openfire {
             }
         }
         for (count, why) in [
-            (unfound, "were said in rooms that are gone"),
-            (messages.by_rooms, "were said by rooms, not by people"),
+            (unfound, "were sent in rooms that no longer exist"),
+            (messages.by_rooms, "were sent by rooms, not by users"),
             (messages.broken, "are damaged"),
-            (messages.undated, "have no time"),
+            (messages.undated, "have no timestamp"),
         ] {
             if count > 0 {
                 self.report.lose(format!("{count} messages"), why);
@@ -172,13 +173,13 @@ impl Openfire {
         }
         let mut waiting = 0;
         for (user, count) in &std::mem::take(&mut self.messages.waiting) {
-            if self.owner(user, "messages that wait").is_none() {
+            if self.owner(user, "offline messages").is_none() {
                 continue;
             }
             waiting += *count as u64;
             if *count > WAITING_MAX {
                 let why = format!(
-                    "has more than {WAITING_MAX} messages waiting; the newest wait, and the archive has all"
+                    "has more than {WAITING_MAX} offline messages; the newest are kept for delivery, and all are archived"
                 );
                 self.report.lose(user, why);
             }
@@ -187,7 +188,7 @@ impl Openfire {
         self.report.count("messages of the past", past);
     }
 
-    /// The messages that a row is here, each with its place.
+    /// Converts a row to messages, each with its sort key.
     pub(super) fn past(&self, table: &str, row: Row) -> Vec<((i64, i64), Kept)> {
         let Some(domain) = &self.domain else {
             return Vec::new();
@@ -204,7 +205,7 @@ impl Openfire {
             if is_good(&kept) {
                 return Some(kept);
             }
-            // The stanza is no XML, but its text is there as well.
+            // The stanza is invalid, so it is rebuilt from the body column.
             let kind = match kept.message.said_by {
                 Some(_) => "groupchat",
                 None => "chat",
@@ -307,7 +308,7 @@ impl Openfire {
     }
 }
 
-/// Each of the two users has a private message of a room as he has seen it.
+/// The sender and recipient JIDs of each user's copy of a private message in a room.
 fn whispered(
     stanza: Option<&Element>,
     sender: &str,

@@ -1,7 +1,7 @@
-//! What the tables of Openfire mean here.
+//! Converts the tables of an Openfire database to import lines.
 //!
-//! The first reading keeps the small tables, and only counts the large ones. What is known then says
-//! what the rows of the large ones are at the second reading.
+//! The first pass keeps the small tables in memory and only counts the rows of the large ones. The
+//! second pass converts the large tables, using what the first has found.
 
 mod accounts;
 mod contacts;
@@ -39,7 +39,7 @@ use nodes::Published;
 
 pub use settings::ACCESS;
 
-/// The tables that are kept as they are.
+/// The tables that are kept in memory.
 const SMALL: [&str; 20] = [
     "ofversion",
     "ofproperty",
@@ -62,7 +62,7 @@ const SMALL: [&str; 20] = [
     "ofremoteserverconf",
     "ofmucserviceprop",
 ];
-/// Those that mean nothing to anybody else.
+/// Internal tables that are skipped without a mention in the report.
 const SILENT: [&str; 5] = [
     "ofid",
     "ofrrds",
@@ -70,9 +70,9 @@ const SILENT: [&str; 5] = [
     "ofconparticipant",
     "ofpubsubdefaultconf",
 ];
-/// How the tables of Openfire and its plugins begin.
+/// The table name prefixes of Openfire and its plugins.
 const STARTS: [&str; 2] = ["of", "fp"];
-/// Tables that every database of Openfire has. Some dumps leave them out.
+/// Tables that every Openfire database has. A partial dump may lack them.
 const NEEDED: [(Part, &str); 6] = [
     (Part::Users, "ofuser"),
     (Part::Users, "ofvcard"),
@@ -81,9 +81,9 @@ const NEEDED: [(Part, &str); 6] = [
     (Part::Rooms, "ofmucroom"),
     (Part::Messages, "ofoffline"),
 ];
-/// The oldest schema whose accounts have keys.
+/// The oldest schema version with SCRAM credentials.
 const OLDEST: i64 = 22;
-/// How many accounts get their keys together.
+/// The number of accounts whose credentials are derived in one batch.
 const TOGETHER: usize = 512;
 
 #[derive(Default)]
@@ -97,18 +97,20 @@ pub struct Openfire {
     nodes: nodes::Nodes,
     messages: messages::Messages,
     letters: Letters,
-    /// How many rows there are in tables without a meaning here.
+    /// Row counts of unsupported tables.
     others: BTreeMap<String, u64>,
-    /// Whether the tables have the names of Wildfire.
+    /// Whether the tables have the names used by Wildfire, Openfire's predecessor.
     is_ancient: bool,
     domain: Option<Domain>,
-    /// All accounts that come over, by their names here.
+    /// The normalized usernames of all imported accounts.
     names: HashSet<Localpart>,
-    /// Whether accounts are not in the database, such as in LDAP. The cluster may have them already.
+    /// Whether accounts are stored outside the database, such as in LDAP. The cluster may have them
+    /// already.
     has_others: bool,
     /// Whether the vCards of users came from LDAP, and not from `ofVCard`.
     has_directory_vcards: bool,
-    /// Things in the order in which they are needed: before the accounts, and after them.
+    /// The lines in dependency order: before the accounts, the accounts, after them, and after the
+    /// messages.
     first: Vec<Line>,
     people: Vec<Person>,
     then: Vec<Line>,
@@ -150,7 +152,7 @@ fn read(path: &Path, kind: &Kind, wrap: Wrap, sink: &mut impl Sink) -> Result<To
         Problem::File(error) if error.kind() == ErrorKind::UnexpectedEof => Problem::new(format!(
             "{}: {}",
             path.display(),
-            Problem::cut("within the packed file")
+            Problem::cut("inside the compressed file")
         )),
         why => Problem::new(format!("{}: {why}", path.display())),
     };
@@ -202,7 +204,8 @@ impl Openfire {
         rows.find(|row| row.name("name") == name)?.text("propvalue")
     }
 
-    /// Who owns something. Without such an account it stays behind, which is in the report.
+    /// The normalized username of an owner. If there is no such account, the data is reported as
+    /// lost.
     fn owner(&mut self, given: &str, what: &str) -> Option<Localpart> {
         let name = prepared(given).filter(|name| self.is_known(name));
         if name.is_none() {
@@ -212,7 +215,7 @@ impl Openfire {
         name
     }
 
-    /// Whether things of this user can come over.
+    /// Whether this user's data can be imported.
     fn is_known(&self, name: &Localpart) -> bool {
         self.has_others || self.names.contains(name)
     }
@@ -223,7 +226,7 @@ impl Openfire {
         let schema = own.and_then(|row| row.number("version"));
         if self.is_ancient || schema.is_some_and(|schema| schema < OLDEST) {
             return Err(Problem::new(format!(
-                "{} is of an Openfire before 4.0: start Openfire 4 or 5 on this database once, stop it, and make the dump again",
+                "{} is from an Openfire version before 4.0: start Openfire 4 or 5 on this database once, stop it, and make the dump again",
                 path.display()
             )));
         }
@@ -231,10 +234,10 @@ impl Openfire {
         {
             let why = match told.tables.contains("ofuser") {
                 true => {
-                    "has the tables of Openfire, but nothing in them: make it again without --schema-only or --no-data"
+                    "has Openfire's tables, but no rows: create it again without --schema-only or --no-data"
                 }
                 false => {
-                    "has no tables of Openfire, whose names begin with \"of\": is it the dump of another database?"
+                    "has no Openfire tables, whose names begin with \"of\": is it the dump of another database?"
                 }
             };
             return Err(Problem::new(format!("{} {why}", path.display())));
@@ -252,38 +255,39 @@ impl Openfire {
         Ok(())
     }
 
-    /// Names what the dump lacks, although the database has it.
+    /// Reports data that the database has but the dump lacks or has garbled.
     fn check_whole(&mut self, told: &Told) {
         for (part, table) in NEEDED {
             self.heed(part);
             if !told.tables.is_empty() && !told.tables.contains(table) {
-                let why = "is not in this dump: make one of the whole database";
+                let why = "is not in this dump: dump the whole database";
                 self.report.decide(format!("the table {table}"), why);
             }
         }
         self.report.heed(true);
         if let Some(charset) = &told.narrow {
             let why = format!(
-                "letters and emojis that {charset} lacks are question marks in this dump: make it again with --default-character-set=utf8mb4"
+                "characters that {charset} lacks, such as emojis, are question marks in this dump: create it again with --default-character-set=utf8mb4"
             );
             self.report.decide("texts", why);
         }
         if self.letters.are_changed() {
-            let why = "have other letters than the database, such as ├╝ or Ã¼ for ü: make the dump again, not with > but with --file (pg_dump) or --result-file (mysqldump). If that does not help, add --default-character-set=latin1 to mysqldump";
+            let why = "are garbled by a wrong encoding, such as ├╝ or Ã¼ for ü: create the dump again, not with > but with --file (pg_dump) or --result-file (mysqldump). If that does not help, add --default-character-set=latin1 to mysqldump";
             self.report.decide("texts", why);
         }
         for (table, rows) in std::mem::take(&mut self.others) {
             let what = format!("{table} ({rows} rows)");
-            let why = "a table that has no place here, such as those of plugins";
+            let why = "an unsupported table, such as one of a plugin";
             self.report.lose(what, why);
         }
     }
 
-    /// The domain is a property. Very old servers had it in a file.
+    /// The domain is a property. Very old servers kept it in a file, so it is inferred from room
+    /// affiliations.
     fn find_domain(&self) -> Result<Domain> {
         if let Some(domain) = self.property("xmpp.domain") {
             let domain = Domain::parse(domain.trim());
-            return domain.map_err(|_| Problem::new("the domain of the server is no domain"));
+            return domain.map_err(|_| Problem::new("the property xmpp.domain is not a valid domain"));
         }
         let mut domains = BTreeMap::<&str, usize>::new();
         let owners = self.rows("ofmucaffiliation").iter();
@@ -298,14 +302,14 @@ impl Openfire {
         })
     }
 
-    /// What follows is in the report if this part is wanted, which is the answer.
+    /// Returns whether this part is selected. What follows is reported only if it is.
     fn heed(&mut self, part: Part) -> bool {
         let is_wanted = self.options.parts.has(part);
         self.report.heed(is_wanted);
         is_wanted
     }
 
-    /// Makes things of the rows. What cannot come over is in the report.
+    /// Converts the rows to import lines, and reports what cannot be imported.
     fn settle(&mut self) -> Result<()> {
         let domain = self.find_domain()?;
         self.report.domain = domain.to_string();
@@ -348,7 +352,8 @@ impl Openfire {
         let iterations = self.property("sasl.scram-sha-1.iteration-count");
         let iterations = iterations.and_then(|count| count.parse().ok()).unwrap_or(0);
         let people = std::mem::take(&mut self.people);
-        // Whoever imports may be the administrator, whose password changes with this.
+        // The import may be running as `admin`, whose password this changes, so that account comes
+        // last.
         let is_admin = |person: &Person| person.account.username == "admin";
         let (admin, mut people): (Vec<_>, Vec<_>) = people.into_iter().partition(is_admin);
         while !people.is_empty() {
@@ -385,11 +390,11 @@ impl Openfire {
     }
 }
 
-/// The second reading, which brings the rows of the large tables into their order.
+/// The second pass, which spools the rows of the large tables into import order.
 struct Second<'o> {
     openfire: &'o Openfire,
     belongings: Belongings,
-    /// What needs its room first.
+    /// Lines that must follow their rooms.
     of_rooms: Documents,
     kept: merge::Messages,
 }
@@ -430,7 +435,7 @@ impl Sink for Second<'_> {
     }
 }
 
-/// The name of an account as it is here.
+/// The normalized form of a username, or `None` if it is invalid.
 fn prepared(name: &str) -> Option<Localpart> {
     Localpart::parse(name).ok()
 }

@@ -1,7 +1,7 @@
-//! Nodes of publish-subscribe: pictures, bookmarks, keys, news.
+//! Imports PubSub and PEP nodes: avatars, bookmarks, encryption keys, news.
 //!
-//! Since 4.3 private storage (XEP-0049) is there, too: in nodes that only their owner can read, as the
-//! item `current`.
+//! Since 4.3, Openfire also keeps private XML storage (XEP-0049) here, as the item `current` of
+//! nodes that only their owner can read.
 
 use std::collections::BTreeMap;
 
@@ -22,12 +22,12 @@ pub const TABLES: [&str; 5] = [
     "ofpubsubsubscription",
     "ofpubsubitem",
 ];
-/// The nodes of the whole server, as the tables name it.
+/// The service ID of the server-wide PubSub service in Openfire's tables.
 const SERVICE: &str = "pubsub";
-/// The item that has an element of private storage.
+/// The ID of the item that holds a private storage element.
 const CURRENT: &str = "current";
 
-/// Whose node it is, and its name.
+/// The service ID (the owner's JID for PEP) and the node ID.
 type Key = (String, String);
 
 #[derive(Default)]
@@ -36,42 +36,43 @@ pub struct Nodes(BTreeMap<Key, Found>);
 #[derive(Default)]
 struct Found {
     node: Node,
-    /// The groups of the owner's contact list that can read it.
+    /// The owner's roster groups that can read the node.
     groups: Vec<Box<str>>,
-    /// Whether the table of nodes has it.
+    /// Whether `ofPubsubNode` has a row for it as a leaf node.
     is_there: bool,
-    /// Whether it has nodes, not items.
+    /// Whether it is a collection node.
     is_collection: bool,
     /// Whether only the owner can read it.
     is_private: bool,
-    /// How many items look like elements of private storage, and how many other ones it has.
+    /// The number of items that look like private storage elements, and of other items.
     elements: u64,
     items: u64,
-    /// Why others cannot come over.
+    /// Why the remaining items cannot be imported.
     bad: Vec<String>,
-    /// Its place among those that come over.
+    /// Its index among the imported nodes.
     number: Option<u64>,
 }
 
 impl Found {
-    /// Whether it has nothing but private storage, or would have.
+    /// Whether the node is only used for private storage, even if it is empty.
     fn is_storage(&self) -> bool {
         self.is_private && self.items == 0
     }
 
-    /// Whether items that look like elements of private storage are some: others can read the rest.
+    /// Whether items that look like private storage elements really are. Those that others can read
+    /// are not, except for the bookmark list.
     fn has_elements(&self, node: &str) -> bool {
         self.is_private || is_bookmark_list(node)
     }
 }
 
-/// An element that a client has stored has no client as its publisher.
+/// A private storage element has no full JID as its publisher.
 fn looks_stored(row: &Row) -> bool {
     row.name("id") == CURRENT && !row.name("jid").contains('/')
         || is_bookmark_list(row.name("nodeid"))
 }
 
-/// All bookmarks in one list are the same element of private storage, however they came.
+/// The legacy bookmark list is a private storage element, however it was written.
 fn is_bookmark_list(node: &str) -> bool {
     node == ns::BOOKMARK_LIST
 }
@@ -79,7 +80,7 @@ fn is_bookmark_list(node: &str) -> bool {
 impl Nodes {
     pub fn note(&mut self, table: &str, row: &Row) {
         let key = (row.name("serviceid"), row.name("nodeid"));
-        // The root of all nodes of an account or of the service. Contacts are subscribed to it.
+        // The root node of an account or of the service. Contacts are subscribed to it.
         if key.1.is_empty() || key.0 == key.1 {
             return;
         }
@@ -110,7 +111,7 @@ impl Nodes {
             "ofpubsubitem" => match looks_stored(row) {
                 true => {
                     let document = Document {
-                        username: CURRENT.into(), // nobody's name matters here
+                        username: CURRENT.into(), // the username is irrelevant for this check
                         xml: row.name("payload").to_owned(),
                     };
                     match check::private(document) {
@@ -127,15 +128,15 @@ impl Nodes {
         }
     }
 
-    /// Takes the nodes that come over, in the order of their numbers.
+    /// Takes the nodes to import, in index order.
     pub fn take(&mut self) -> Vec<Node> {
         let all = self.0.values_mut().filter(|found| found.number.is_some());
         all.map(|found| std::mem::take(&mut found.node)).collect()
     }
 }
 
-/// Accounts get their nodes as Openfire makes them, for one item and all contacts: it does not ask
-/// what a client wants. So these values are no decision, and the node becomes what its name asks for.
+/// Openfire creates PEP nodes with one item and presence access, whatever the client requests.
+/// Those values are therefore not imported, and the node gets the defaults for its name.
 fn settings(row: &Row, is_of_service: bool) -> Vec<Setting> {
     let text =
         |column: &str| Some(Box::<str>::from(row.name(column))).filter(|text| !text.is_empty());
@@ -198,8 +199,8 @@ impl Openfire {
             }
             if !found.is_there {
                 let why = match found.is_collection {
-                    true => "a collection of nodes, which come over without it",
-                    false => "things of a node that is gone",
+                    true => "a collection of nodes; only its leaf nodes are imported",
+                    false => "data of a node that no longer exists",
                 };
                 self.report.lose(shown, why);
                 continue;
@@ -210,7 +211,7 @@ impl Openfire {
                 let owner = owner.and_then(|owner| owner.local_user(domain));
                 let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
                     self.report
-                        .lose(shown, "published by somebody without an account");
+                        .lose(shown, "published by a user without an account");
                     found.is_there = false;
                     continue;
                 };
@@ -246,7 +247,8 @@ impl Openfire {
         self.report.count("published items", items);
     }
 
-    /// A node of the service ends with its last owner, so one without gets an administrator.
+    /// A service node is deleted with its last owner, so `admin` becomes the owner of a node that
+    /// has none.
     fn find_owner(&mut self, shown: &str, node: &mut Node, domain: &Domain) {
         let has_one = node.affiliations.iter().any(|(jid, what)| {
             let user = BareJid::parse(jid).ok();
@@ -262,7 +264,7 @@ impl Openfire {
         }
     }
 
-    /// What an item is here: one of a node with this number, or an element of private storage.
+    /// Converts a row into an item with its node's index, or into a private storage element.
     pub(super) fn published(&self, mut row: Row) -> Option<Published> {
         let key = (
             row.name("serviceid").to_owned(),

@@ -1,5 +1,5 @@
-//! Where Openfire finds accounts, passwords and groups: in its database, in a directory, or in a
-//! program of somebody else. One class may ask several others.
+//! Openfire's providers: whether accounts, passwords and groups came from its database, from LDAP
+//! or from a third-party system. A provider class may delegate to several others.
 
 use super::Openfire;
 use crate::base::jid::Domain;
@@ -7,10 +7,10 @@ use crate::import::Part;
 use crate::import::row::Row;
 use crate::state::properties::ADMIN_GROUP;
 
-/// How classes begin that only ask others, and how their properties begin.
+/// Prefixes of the provider classes that only delegate, and of their properties.
 const ASKING: [&str; 2] = ["Hybrid", "Mapped"];
 const ASKED: [&str; 3] = ["hybrid", "authorizationbased", "propertybased"];
-/// How the classes begin that ask a directory. Hearth does that, too.
+/// The prefix of the LDAP providers. Hearth supports LDAP too.
 const DIRECTORY: &str = "Ldap";
 /// The prefix of the providers that read Openfire's own tables.
 const DATABASE: &str = "Default";
@@ -99,7 +99,7 @@ impl Openfire {
         Vec::new()
     }
 
-    /// Those that Hearth cannot ask, as people read them.
+    /// The configured providers that Hearth does not support, as a list for the report.
     fn strangers(&self, kind: &str) -> Option<String> {
         let mut classes = self.providers(kind);
         classes.retain(|class| !class.starts_with(DIRECTORY));
@@ -111,7 +111,7 @@ impl Openfire {
         self.uses_directory("user") || self.uses_directory("auth")
     }
 
-    /// Names what is neither in the dump nor in a directory.
+    /// Reports providers whose data is neither in the dump nor in LDAP.
     pub(super) fn warn_of_providers(&mut self, domain: &Domain) {
         self.heed(Part::Users);
         if let Some(classes) = self.strangers("user") {
@@ -121,16 +121,16 @@ impl Openfire {
                 "some"
             };
             let why = format!(
-                "{who} of {domain} are not in this database but elsewhere ({classes}), where Hearth does not ask: create them in Hearth, each with a password; then import what belongs to them"
+                "{who} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
             );
             self.report.decide("accounts", why);
         } else if self.names.is_empty() && !self.is_in_directory() {
-            let why = "there is none in this dump: was another database meant?";
+            let why = "there is none in this dump: check that it is of the right database";
             self.report.decide("accounts", why);
         }
         if let Some(classes) = self.strangers("auth") {
             let why = format!(
-                "also checked elsewhere ({classes}): whoever has his only there needs a new one"
+                "also checked elsewhere ({classes}): users whose password is only stored there need a new one"
             );
             self.report.decide("passwords", why);
         }
@@ -159,7 +159,7 @@ impl Openfire {
         self.heed(Part::Settings);
         let admins = self.strangers("admin");
         if let Some(classes) = admins.filter(|_| self.admin_group().is_none()) {
-            let why = format!("elsewhere ({classes}): appoint them in Hearth");
+            let why = format!("elsewhere ({classes}): grant them the role in Hearth");
             self.report.decide("administrators", why);
         }
         self.report.heed(true);

@@ -1,4 +1,4 @@
-//! Chat rooms, and who is what there.
+//! Imports chat rooms (MUC) and their affiliations.
 
 use std::collections::{HashMap, HashSet};
 
@@ -15,7 +15,7 @@ use crate::state::affiliations::Affiliation;
 use crate::state::rooms::{AllowPm, Password, Role, Settings};
 use crate::stream::{Element, ns};
 
-/// What somebody has written who registered with a room.
+/// The columns of the room registration form, which are not imported.
 const WRITTEN: [&str; 5] = ["firstname", "lastname", "url", "email", "faqentry"];
 
 impl Openfire {
@@ -52,7 +52,7 @@ impl Openfire {
                 name,
             };
             if shorten(&mut room) {
-                let why = format!("had a text of more than {ROOM_TEXT_MAX} letters, which is cut");
+                let why = format!("had a text of more than {ROOM_TEXT_MAX} characters, which is truncated");
                 self.report.lose(&shown, why);
             }
             match check::room(room.clone(), domain) {
@@ -75,7 +75,7 @@ impl Openfire {
             };
             let shown = format!("{}@{}", name.room, name.service);
             if !row.name("alternatejid").is_empty() {
-                let why = "a room that is gone, whose visitors are not sent to another one here";
+                let why = "a retired room: Hearth does not redirect visitors to its alternate room";
                 self.report.lose(&shown, why);
             }
             match check::address(&name, domain) {
@@ -101,7 +101,8 @@ impl Openfire {
         });
     }
 
-    /// One of them must not keep the room away. Who has several keeps the first.
+    /// Drops invalid affiliations, so that they do not prevent the import of the room. A JID with
+    /// several affiliations keeps the first.
     fn drop_bad_affiliations(
         &mut self,
         room: &str,
@@ -125,7 +126,7 @@ impl Openfire {
         });
     }
 
-    /// By the number of the room.
+    /// The affiliations by room ID.
     fn affiliations(&mut self) -> HashMap<String, Vec<Affiliated>> {
         let mut all = HashMap::<String, Vec<Affiliated>>::new();
         for mut row in self.take("ofmucaffiliation") {
@@ -146,7 +147,7 @@ impl Openfire {
         }
         for mut row in self.take("ofmucmember") {
             if WRITTEN.iter().any(|column| !row.name(column).is_empty()) {
-                let why = "what members wrote when they registered with a room stays behind";
+                let why = "the room registration form of a member is not imported";
                 self.report.lose(row.name("jid"), why);
             }
             let (jid, nickname) = (row.take("jid").unwrap_or_default(), row.take("nickname"));
@@ -170,7 +171,7 @@ impl Openfire {
     }
 }
 
-/// Cuts texts that are too long, and tells whether there were any.
+/// Truncates strings that are too long, and returns whether there were any.
 fn shorten(room: &mut Room) -> bool {
     let is_long = |text: &str| text.chars().nth(ROOM_TEXT_MAX).is_some();
     let settings = &mut room.settings;
@@ -227,7 +228,7 @@ fn settings(row: &Row) -> Settings {
     }
 }
 
-/// Newer servers keep the whole message with the subject, older ones its text.
+/// Newer Openfire versions store the whole subject stanza, older ones only its text.
 fn subject(text: &str) -> Option<Subject> {
     if text.is_empty() {
         return None;

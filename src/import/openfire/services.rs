@@ -1,4 +1,4 @@
-//! Chat services, and who may create rooms there.
+//! Imports chat (MUC) services and the rules for who may create rooms.
 
 use std::collections::HashMap;
 
@@ -8,9 +8,9 @@ use crate::actions::import::line::{ChatService, Line, Property};
 use crate::base::jid::Domain;
 use crate::import::Part;
 
-/// The service of Openfire before it could have several.
+/// The only service of Openfire versions that did not support several.
 const FIRST: &str = "conference";
-/// Settings of one service that count for all services here, with `xmpp.muc.` before them.
+/// Per-service settings that apply to all services in Hearth, under the prefix `xmpp.muc.`.
 const SHARED: [&str; 5] = [
     "create.anyone",
     "create.jid",
@@ -19,7 +19,7 @@ const SHARED: [&str; 5] = [
     "room.retireOnDeletion",
 ];
 
-/// The names of services, by their numbers.
+/// Service names by service ID.
 pub struct Services(HashMap<String, String>);
 
 impl Services {
@@ -74,7 +74,7 @@ impl Openfire {
                 self.report.decide(what, why);
                 continue;
             }
-            let why = "a setting of one chat service, which stays behind: here all have the same";
+            let why = "a setting of one chat service is not imported: in Hearth all services share their settings";
             self.report.lose(what, why);
         }
     }

@@ -1,4 +1,4 @@
-//! Properties, and what an organisation must know of them before it moves.
+//! Imports system properties, and reports those that affect a migration.
 
 use super::Openfire;
 use crate::actions::import::line::{Directory, Line, Property};
@@ -11,7 +11,7 @@ use crate::import::report::Remedy;
 use crate::import::row::Row;
 use crate::state::properties::{ADMIN_GROUP, ADMINS, KEY_MAX, VALUE_MAX};
 
-/// What is about Openfire itself, and means nothing here.
+/// Prefixes of properties that only concern Openfire's internals.
 const OWN: [&str; 26] = [
     "passwordKey",
     "adminConsole",
@@ -40,16 +40,16 @@ const OWN: [&str; 26] = [
     "xmpp.muc.masterkey",
     "sasl.scram-sha-1.server-secret",
 ];
-/// By these, programs have access to the API.
+/// The properties that control access to the REST API.
 pub const ACCESS: [&str; 4] = [
     "plugin.restapi.secret",
     "plugin.restapi.httpAuth",
     "plugin.restapi.allowedIPs",
     "plugin.restapi.enabled",
 ];
-/// How the properties of the directory begin.
+/// The prefix of the LDAP properties.
 const DIRECTORY: &str = "ldap.";
-/// What clients may use that Hearth has not: how its properties begin, what it is, and what then.
+/// Client features that Hearth lacks: the property prefix, the feature, and the consequence.
 const CLIENTS: [(&str, &str, &str); 5] = [
     (
         "xmpp.httpbind.",
@@ -69,7 +69,7 @@ const CLIENTS: [(&str, &str, &str); 5] = [
     ("plugin.pade.", "meetings of the plugin Pade", "stay behind"),
     ("plugin.ofmeet.", "meetings of the plugin", "stay behind"),
 ];
-/// The names of administrators at this server, before it knew those of others.
+/// The legacy list of administrators, with local usernames instead of JIDs.
 const OLD_ADMINS: &str = "admin.authorizedUsernames";
 
 fn is_own(name: &str) -> bool {
@@ -91,7 +91,7 @@ impl Openfire {
         let mut directory = Directory::default();
         let is_in_directory = self.is_in_directory();
         let admin_group = self.admin_group().map(str::to_owned);
-        // They stay, since the rest of the import asks for some of them.
+        // Copied rather than taken, because later steps of the import read some of them.
         for mut row in self.rows("ofproperty").to_vec() {
             let key = row.take("name").unwrap_or_default();
             let is_access = ACCESS.contains(&key.as_str());
@@ -131,7 +131,7 @@ impl Openfire {
         }
         self.report.heed(true);
         if has_secret && !self.options.api_access {
-            let why = "programs that call the API need the new secret; with --api-access, or its tick in the console, they go on with the old one";
+            let why = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
             self.report.lose("the REST API", why);
         }
     }
@@ -146,7 +146,7 @@ impl Openfire {
         is_used && self.is_in_directory()
     }
 
-    /// The people of a directory have to be here before what belongs to them.
+    /// Puts the LDAP settings first: directory users must exist before their data is imported.
     fn settle_directory(&mut self, mut directory: Directory, admin_group: Option<String>) {
         self.report_directory_tls();
         if !self.uses_directory("group") {
@@ -168,7 +168,7 @@ impl Openfire {
                 .decide_unless(remedy, "ldap.adminPassword of the LDAP directory", why);
         }
         self.first.insert(0, Line::Directory(directory));
-        // The people of that group are known there alone.
+        // Only the directory knows the members of that group.
         if let Some(value) = admin_group {
             let (key, replaces) = (ADMIN_GROUP.to_owned(), false);
             self.last.push(Line::Property(Property {
@@ -197,7 +197,7 @@ impl Openfire {
         let jids = admins
             .iter()
             .filter_map(|admin| user_reference(admin, domain).ok());
-        // Whoever has gone must not leave his rights to the next one with that name.
+        // A future account must not inherit the permissions of a deleted user of the same name.
         let is_here = |jid: &BareJid| {
             let name = jid.local_user(domain);
             name.is_some_and(|name| self.is_known(&name))
@@ -225,7 +225,7 @@ impl Openfire {
         }
     }
 
-    /// Names what Hearth has not, as far as the properties tell.
+    /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
     fn warn(&mut self, domain: &Domain) {
         self.warn_of_providers(domain);
         for row in self.take("ofextcomponentconf") {
@@ -233,15 +233,15 @@ impl Openfire {
             self.report.lose(name, "a component; Hearth has none");
         }
         for row in self.take("ofremoteserverconf") {
-            let why = "another server; Hearth speaks to none";
+            let why = "a remote server; Hearth does not federate";
             self.report.lose(row.name("xmppdomain"), why);
         }
         for row in self.take("ofbookmark") {
-            let why = "a bookmark that a plugin of Openfire gives to its users; here they have only their own";
+            let why = "a server-provided bookmark of an Openfire plugin; in Hearth users only have their own";
             self.report.lose(row.name("bookmarkname"), why);
         }
         if let Some(entries) = self.report.counts.remove("entries of the audit log") {
-            let why = "stay in the dump, which should be kept: nobody can add to the log of Hearth";
+            let why = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
             self.report
                 .lose(format!("{entries} entries of the audit log"), why);
         }

@@ -1,11 +1,11 @@
-//! What people really have in their databases comes over, or is in the report.
+//! Data found in real Openfire databases is either imported or listed in the report.
 
 use std::io::Write;
 
 use crate::actions::import::line::{Line, Property};
 use crate::import::{Dump, Options};
 
-/// Each table has its columns in the first line.
+/// The first line of each table names its columns.
 const TABLES: [(&str, &str); 8] = [
     ("ofversion", "name, version\nopenfire\t38"),
     (
@@ -42,7 +42,7 @@ fn read() -> (String, Vec<Line>) {
     read_with(&[])
 }
 
-/// The same with more rows, or with other tables.
+/// Like [`read`], with additional rows or tables.
 fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
     let mut tables: Vec<(&str, String)> = TABLES
         .iter()
@@ -94,9 +94,9 @@ fn a_message_keeps_its_text_if_its_stanza_is_damaged() {
         &[
             "1 messages that wait\n",
             "2 messages of the past\n",
-            "1 messages: were said in rooms that are gone",
+            "1 messages: were sent in rooms that no longer exist",
             "1 messages: are damaged",
-            "gone: has messages that wait, but no account",
+            "gone: has offline messages, but no account",
         ],
     );
 }
@@ -264,7 +264,7 @@ fn whatever_stays_behind_is_named() {
             "ann (hidden): an item of a privacy list is skipped",
             "gone: properties of an account",
             "gone: has a vCard, but no account",
-            "1 messages: have no time",
+            "1 messages: have no timestamp",
             "all of pubsub: a collection of nodes",
         ],
     );

@@ -1,4 +1,4 @@
-//! `COPY`: rows as lines, with tabs between their values. Only PostgreSQL writes them.
+//! PostgreSQL's `COPY` format: one row per line, with tab-separated values.
 
 use std::io::Read;
 use std::rc::Rc;
@@ -8,7 +8,7 @@ use super::{Dump, Sink, check};
 use crate::import::problem::{Problem, Result};
 use crate::import::row::Row;
 
-/// The line behind the last row.
+/// The end-of-data marker.
 const END: &[u8] = b"\\.";
 const NULL: &[u8] = b"\\N";
 
@@ -29,7 +29,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
             return Ok(());
         }
         let mut line = Vec::new();
-        self.scanner.line(&mut line)?; // the rest of the statement's own
+        self.scanner.line(&mut line)?; // the rest of the statement's line
         let columns = columns.filter(|_| self.sink.wants(&table));
         loop {
             if self.scanner.line(&mut line)?.is_none() {

@@ -1,7 +1,8 @@
 //! SQL dumps of PostgreSQL, MySQL, SQL Server and Oracle, read in one pass.
 //!
-//! They differ in how texts are written, and in `COPY`, which only PostgreSQL has. Everything that is
-//! not about the tables of Openfire is skipped, but never what may have been a row of theirs.
+//! The dialects differ in their string literals, and in `COPY`, which only PostgreSQL has.
+//! Statements that do not concern Openfire's tables are skipped, but anything that may be one of
+//! their rows is an error rather than skipped.
 
 mod charset;
 mod copy;
@@ -21,28 +22,29 @@ use scanner::{Scanner, Token};
 
 pub use dialect::Dialect;
 
-/// What gets the rows, with the name of their table in small letters.
+/// Receives the rows, with their table name in lower case.
 pub trait Sink {
     /// Whether the rows of this table are wanted.
     fn wants(&self, table: &str) -> bool;
 
     /// # Errors
-    /// The row shows that the whole dump is of no use.
+    /// The row shows that the dump cannot be imported.
     fn row(&mut self, table: &str, row: Row) -> Result<()>;
 }
 
-/// What a dump tells of itself.
+/// What a dump declares about itself.
 #[derive(Debug, Default)]
 pub struct Told {
     /// The tables that it defines. Some dumps define none.
     pub tables: HashSet<String>,
-    /// A character set that lacks letters which the tables may have. They are question marks now.
+    /// The dump's character set, if it cannot represent all characters of the tables. Those were
+    /// replaced with question marks.
     pub narrow: Option<String>,
 }
 
-/// The table by which a database of Openfire is known.
+/// The table that identifies an Openfire database.
 const KNOWN: &str = "ofuser";
-/// What begins a line in the definition of a table that is no column.
+/// Keywords that start a constraint or an index, rather than a column, in `CREATE TABLE`.
 const NO_COLUMNS: [&str; 9] = [
     "constraint",
     "primary",
@@ -64,16 +66,16 @@ struct Dump<'s, R, S> {
     columns: HashMap<String, Columns>,
     /// The database that the statements are about, if the dump names any.
     database: String,
-    /// Where the tables of Openfire are.
+    /// The database and schema that contain Openfire's tables.
     place: Option<String>,
     /// The character sets of the tables.
     charsets: HashSet<String>,
 }
 
-/// Reads a dump. `is_mysql` says whether a backslash in a text is an escape.
+/// Reads a dump. `is_mysql` says whether a backslash in a string is an escape.
 ///
 /// # Errors
-/// The dump is cut or damaged, or has the tables of several servers.
+/// The dump is truncated or damaged, or has the tables of several servers.
 pub fn read<S: Sink>(input: impl Read, is_mysql: bool, sink: &mut S) -> Result<Told> {
     let mut dump = Dump {
         scanner: Scanner::new(input, is_mysql)?,
@@ -136,14 +138,15 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         token.ok_or_else(|| Problem::cut("within a statement"))
     }
 
-    /// Skips the rest of a statement. Only comments can be missing behind the last one.
+    /// Skips the rest of a statement. The last statement needs its semicolon too: only comments may
+    /// be missing after it.
     fn skip(&mut self) -> Result<()> {
         self.scanner.keeps = false;
         while self.token()? != Token::Sign(b';') {}
         Ok(())
     }
 
-    /// The same for one that begins with another word. It must not have rows.
+    /// Skips an unrecognized statement, which must not contain rows.
     fn skip_unknown(&mut self) -> Result<()> {
         self.scanner.keeps = false;
         loop {
@@ -156,11 +159,11 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         }
     }
 
-    /// A command for `psql`, which is a line of its own.
+    /// Reads a `psql` meta-command, which ends with its line.
     fn command(&mut self) -> Result<()> {
         let mut line = Vec::new();
         self.scanner.line(&mut line)?;
-        // The end of the rows of `COPY`, or a null among them.
+        // The end marker of `COPY` data, or a null within it.
         if matches!(line.first(), Some(b'.' | b'N')) {
             return Err(stray_rows());
         }
@@ -172,7 +175,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         Ok(())
     }
 
-    /// Procedures of MySQL have semicolons of their own.
+    /// Skips MySQL stored procedures, whose bodies contain semicolons.
     fn procedures(&mut self) -> Result<()> {
         let mut line = Vec::new();
         let mut is_over = false;
@@ -207,7 +210,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         Ok(())
     }
 
-    /// A name, of which the last part counts. What is before it says where the thing is.
+    /// Reads a name that may be qualified with a database or schema.
     fn name(&mut self) -> Result<String> {
         let mut name = self.token()?.name().unwrap_or_default();
         loop {
@@ -215,7 +218,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 self.scanner.next()?;
                 name.push('.');
             }
-            // A dot before a name in quotes belongs to the word.
+            // A dot before a quoted name is scanned as part of the preceding word.
             let more = match name.ends_with('.') {
                 true => self.token()?.name(),
                 false => None,
@@ -227,7 +230,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         }
     }
 
-    /// The name of a table, without its place. There can be one Openfire in a dump.
+    /// Strips the schema from a table name. Fails if the dump contains a second Openfire database.
     fn table(&mut self, name: &str) -> Result<String> {
         let (schema, table) = name.rsplit_once('.').unwrap_or(("", name));
         if table != KNOWN {
@@ -289,7 +292,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 }
                 Token::Sign(b')') => depth -= 1,
                 Token::Sign(b',') => is_first = depth == 1,
-                // A name in quotes is a column, whatever it says.
+                // A quoted name is a column, even if it spells a keyword.
                 Token::Name(name) if is_first => {
                     columns.push(name.to_lowercase());
                     is_first = false;
@@ -308,7 +311,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
         Ok(())
     }
 
-    /// Names of columns in parentheses, whose first one is taken.
+    /// Reads a column list, after its opening parenthesis.
     fn list(&mut self) -> Result<Columns> {
         let mut columns = Vec::new();
         loop {
@@ -366,16 +369,16 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
                 Token::Sign(b',') => {}
                 word if AFTER_ROWS.iter().any(|known| word.is(known)) => return self.skip(),
                 _ => {
-                    let why = format!("something else stands between the rows of {table}");
+                    let why = format!("unexpected text between the rows of {table}");
                     return Err(Problem::damaged(&why));
                 }
             }
         }
     }
 
-    /// The values of a row whose parenthesis is taken.
+    /// Reads the values of a row, after its opening parenthesis.
     fn values(&mut self) -> Result<Vec<Option<String>>> {
-        // What stands before a text says how it is written, and behind it, its type.
+        // A word before a string gives its notation, and one after it gives its type.
         let (mut values, mut value, mut word, mut depth) = (Vec::new(), None, None, 0);
         loop {
             match self.token()? {
@@ -423,7 +426,7 @@ impl<R: Read, S: Sink> Dump<'_, R, S> {
 }
 
 /// # Errors
-/// A row has another number of values than its table has columns.
+/// The number of values differs from the number of columns.
 fn check(table: &str, columns: &Columns, values: usize) -> Result<()> {
     if columns.len() == values {
         return Ok(());

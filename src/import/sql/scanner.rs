@@ -1,6 +1,7 @@
-//! Reads SQL byte by byte, and finds its words, texts and signs.
+//! A streaming SQL tokenizer.
 //!
-//! A dump may have gigabytes, and a text megabytes. So nothing but the present text is in memory.
+//! A dump may be gigabytes and a string megabytes long, so only the current string is held in
+//! memory.
 
 use std::io::{self, Read};
 
@@ -9,23 +10,23 @@ use super::charset::Charset;
 use crate::import::problem::{Problem, Result};
 
 const BUFFER: usize = 256 << 10;
-/// The longest text in a dump, in bytes.
+/// The maximum length of a string in a dump, in bytes.
 pub const TEXT_MAX: usize = 256 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Token {
-    /// A word or a number, as it is written.
+    /// A keyword, unquoted identifier or number, as written.
     Word(String),
-    /// A name in quotes of its own.
+    /// A quoted identifier.
     Name(String),
-    /// A text. Where nobody wants it, it is empty.
+    /// A string literal. Empty while strings are being discarded.
     Text(String),
-    /// Any other sign.
+    /// Any other character.
     Sign(u8),
 }
 
 impl Token {
-    /// The word or name, in small letters.
+    /// The word or identifier, in lower case.
     pub fn name(&self) -> Option<String> {
         match self {
             Self::Word(name) | Self::Name(name) => Some(name.to_lowercase()),
@@ -42,7 +43,7 @@ pub struct Scanner<R> {
     input: R,
     buffer: Vec<u8>,
     at: usize,
-    /// Whether a backslash in a text begins an escape.
+    /// Whether a backslash in a string starts an escape sequence.
     pub has_escapes: bool,
     pub dialect: Dialect,
     pub charset: Charset,
@@ -50,13 +51,13 @@ pub struct Scanner<R> {
     pub is_batch_end: bool,
     /// A token that follows an implied semicolon.
     pending: Option<Token>,
-    /// Whether texts are wanted now.
+    /// Whether the contents of strings are kept rather than discarded.
     pub keeps: bool,
-    /// What comments say of the dump itself.
+    /// The start and end markers seen in comments.
     pub comments: Comments,
 }
 
-/// How often tools say that a dump begins, and that it is complete.
+/// How many comments marked the start of a dump, and how many its completion.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Comments {
     pub begun: u32,
@@ -112,7 +113,8 @@ impl<R: Read> Scanner<R> {
         Ok(byte)
     }
 
-    /// Appends everything up to one of these bytes, which is not taken. False at the end of the dump.
+    /// Appends everything up to one of these bytes, which is not consumed. False at the end of the
+    /// dump.
     fn until(&mut self, ends: &[u8], mut out: Option<&mut Vec<u8>>) -> Result<bool> {
         loop {
             let rest = &self.buffer[self.at..];
@@ -134,7 +136,7 @@ impl<R: Read> Scanner<R> {
         }
     }
 
-    /// The rest of the line, without its end. `None` at the end of the dump.
+    /// Reads the rest of the line, without the line break. `None` at the end of the dump.
     pub fn line(&mut self, out: &mut Vec<u8>) -> Result<Option<()>> {
         out.clear();
         let has_end = self.until(b"\n", Some(out))?;
@@ -253,7 +255,7 @@ impl<R: Read> Scanner<R> {
         Ok(token)
     }
 
-    /// Oracle's `q'[…]'`, whose first quote is taken.
+    /// Reads Oracle's `q'[…]'`, after its opening quote.
     fn delimited_text(&mut self) -> Result<Token> {
         let cut = || Problem::cut("within a text");
         let end = match self.next()?.ok_or_else(cut)? {
@@ -284,7 +286,8 @@ impl<R: Read> Scanner<R> {
         Ok(())
     }
 
-    /// Tools hide in comments what only some servers understand. The encoding is all that counts.
+    /// Reads a block comment. MySQL tools put version-specific statements in these; only `SET
+    /// NAMES` matters.
     fn long_comment(&mut self) -> Result<()> {
         let mut text = Vec::new();
         loop {
@@ -317,7 +320,7 @@ impl<R: Read> Scanner<R> {
             "MySQL dump",
             "MariaDB dump",
         ];
-        // Other tools name the server in the same words, and do not say when they are done.
+        // Other tools mention the server in the same words, but write no completion marker.
         let title = comment.trim_start_matches(['-', ' ']);
         if comment.contains("dump complete") || comment.contains("Dump completed") {
             self.comments.complete += 1;
@@ -326,7 +329,7 @@ impl<R: Read> Scanner<R> {
         }
     }
 
-    /// A text whose first quote is taken. Two quotes stand for one.
+    /// Reads a string literal, after its opening quote. A doubled quote is a literal quote.
     fn text(&mut self, has_escapes: bool) -> Result<Token> {
         let ends: &[u8] = if has_escapes { b"'\\" } else { b"'" };
         let mut text = Vec::new();
@@ -367,7 +370,7 @@ impl<R: Read> Scanner<R> {
         }
     }
 
-    /// Skips the body of a function in PostgreSQL, which ends with the same tag.
+    /// Skips a dollar-quoted function body of PostgreSQL, which ends with the same tag.
     fn dollars(&mut self) -> Result<()> {
         let mut tag = vec![b'$'];
         while let Some(byte) = self.peek()?.filter(|byte| is_of_word(*byte)) {
@@ -414,7 +417,7 @@ fn is_of_word(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'+' | b'-' | b'@' | 0x80..)
 }
 
-/// What a letter after a backslash stands for.
+/// The byte that a backslash escape stands for.
 fn escape(letter: u8) -> u8 {
     match letter {
         b'0' => 0,

@@ -1,4 +1,5 @@
-//! All ways to write a table are read alike, and nothing that is cut or damaged is taken for whole.
+//! All dump formats yield the same rows, and a truncated or damaged dump is never accepted as
+//! complete.
 
 use proptest::prelude::*;
 
@@ -116,7 +117,7 @@ proptest! {
         }
     }
 
-    /// Such as a message of the tool, which has written both of its outputs to the file.
+    /// For example, a message of the dump tool when stderr was redirected to the same file.
     #[test]
     fn a_foreign_line_loses_no_row_unseen(
         names in proptest::collection::vec("[a-z]{1,5}", 1..5),
@@ -224,7 +225,7 @@ fn a_dump_of_mysql_with_question_marks_for_letters_is_known() {
         let found = narrow(names, table, name).ok().flatten();
         assert_eq!(found.as_deref(), expected, "{names} {table}");
     }
-    // With --compatible the tool of MariaDB does not even say so.
+    // With --compatible, MariaDB's tool does not declare the character set.
     let found = narrow("", "utf8mb4", b"M\xfcller").ok().flatten();
     assert_eq!(found.as_deref(), Some("latin1"));
 }

@@ -1,8 +1,8 @@
-//! What the columns of a list are, by their names.
+//! Maps CSV headers to user fields.
 
 use csv::StringRecord;
 
-/// What a column has.
+/// The meaning of a column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Column {
     Username,
@@ -48,8 +48,7 @@ impl Column {
 /// The login of Active Directory and Microsoft 365, in the form of an email address.
 const PRINCIPAL_NAME: &str = "userprincipalname";
 
-/// What columns are called, the clearest names first: in small letters, and without what is between
-/// words.
+/// Known headers, most specific first, in lower case and without separators.
 const NAMES: &[(Column, &[&str])] = &[
     (
         Column::Username,
@@ -240,19 +239,19 @@ const NAMES: &[(Column, &[&str])] = &[
     (Column::DerivedFrom, &["usernamederivedfrom"]),
 ];
 
-/// Which column has what.
+/// The columns of a file.
 #[derive(Clone, Debug, Default)]
 pub struct Columns {
-    /// By its place, with its name in the file.
+    /// The recognized columns, each with its index and its header.
     known: Vec<(Column, usize, String)>,
-    /// The names of the others.
+    /// The headers of the unrecognized columns.
     pub ignored: Vec<String>,
-    /// How many there are.
+    /// The total number of columns.
     pub count: usize,
 }
 
 impl Columns {
-    /// `None` if this line does not name columns: one of them must tell who is who.
+    /// `None` if this row is not a header: it needs a username or an email column.
     pub fn of(names: &StringRecord) -> Option<Self> {
         let folded: Vec<String> = names.iter().map(fold_header).collect();
         let place = |name: &&str| folded.iter().position(|own| own == name);
@@ -276,7 +275,7 @@ impl Columns {
         tells_who.then_some(columns)
     }
 
-    /// How many columns are known.
+    /// The number of recognized columns.
     pub fn len(&self) -> usize {
         self.known.len()
     }
@@ -285,7 +284,7 @@ impl Columns {
         self.known.iter().any(|(known, ..)| *known == column)
     }
 
-    /// What a line has in this column, as it is.
+    /// The raw cell of a row in this column.
     pub fn get<'r>(&self, line: &'r StringRecord, column: Column) -> Option<&'r str> {
         let (_, place, _) = self.known.iter().find(|(known, ..)| *known == column)?;
         line.get(*place)
@@ -318,7 +317,7 @@ impl Columns {
             .collect()
     }
 
-    /// The names of the columns that count, as the file has them.
+    /// The headers of the recognized columns, as spelled in the file.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.known.iter().map(|(.., name)| name.as_str())
     }

@@ -1,7 +1,7 @@
-//! Reads lists of people as spreadsheets and HR departments save them (CSV).
+//! Parses CSV user lists, as exported by spreadsheets and HR systems.
 //!
-//! Encoding, separator, order and names of the columns differ from file to file. So they are found
-//! out, and whoever imports is told what was found. A line that cannot be read right is an error.
+//! The encoding, the separator, and the order and names of the columns vary, so they are detected
+//! and reported to the caller. A row that cannot be read unambiguously is an error.
 
 mod columns;
 mod passwords;
@@ -26,14 +26,14 @@ pub use preview::SampleRow;
 use row::{Findings, clean};
 pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
 
-/// What can be between two cells.
+/// The cell separators that are detected.
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
-/// Within how many lines the columns are named. Some files begin with a title.
+/// How many lines are searched for the header. Some files begin with a title.
 const HEAD: usize = 20;
-/// The most people in one list.
+/// The maximum number of users in one file.
 const PEOPLE_MAX: usize = 1_000_000;
 
-/// Why a file is no list of people. The text says what to do.
+/// Why a file cannot be read as a user list. Each message says how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unreadable {
     #[error(
@@ -64,19 +64,19 @@ pub enum Unreadable {
         "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
     )]
     TooLong(u64),
-    #[error("the list has more than {PEOPLE_MAX} people")]
+    #[error("the list has more than {PEOPLE_MAX} users")]
     TooMany,
     #[error("{0}")]
     Broken(String),
 }
 
-/// A list that was read, and how.
+/// A parsed user list, with the format that was detected.
 #[derive(Clone, Debug)]
 pub struct Staff {
     pub people: Vec<Person>,
     pub encoding: &'static str,
     pub separator: char,
-    /// The names of the columns that count.
+    /// The headers of the columns that are used.
     pub columns: Vec<String>,
     pub ignored: Vec<String>,
     /// Guesses, and values that were not taken literally.
@@ -87,7 +87,7 @@ pub struct Staff {
 
 impl Staff {
     /// # Errors
-    /// See [`Unreadable`].
+    /// The file cannot be decoded, has no header, or has an ambiguous row.
     pub fn read(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Self, Unreadable> {
         let decoded = text::decode(bytes, encoding)?;
         let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
@@ -191,7 +191,8 @@ fn is_other_header(record: &StringRecord, columns: &Columns) -> bool {
     key.is_some_and(columns::is_header) && Columns::of(record).is_some_and(is_header)
 }
 
-/// Counts lines while they are read. The library leaves out empty ones, and begins before them.
+/// Tracks line numbers. The CSV parser skips empty lines, and counts them as the start of the next
+/// record.
 struct Numbers<'t> {
     text: &'t str,
     at: usize,

@@ -1,4 +1,4 @@
-//! Makes up passwords for those who have none in the list.
+//! Generates passwords for users who have none in the CSV file.
 
 use std::collections::{HashMap, HashSet};
 
@@ -14,15 +14,15 @@ const MONTHS: [&str; 12] = [
     "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec",
 ];
 
-/// By the names of the users.
+/// Generated passwords by username.
 #[derive(Default)]
 pub struct MadeUp(HashMap<String, String>);
 
 impl MadeUp {
-    /// Gives a password to everybody who has none. It counts only for new users.
+    /// Generates a password for each user who has none. It is only applied to new users.
     ///
     /// # Errors
-    /// The operating system gives no randomness.
+    /// The operating system's random number generator fails.
     pub fn fill(people: &mut [Person]) -> Result<Self, NoRandomness> {
         // A user may have several rows, and they must agree on the password.
         let with_password = people.iter().filter(|person| person.password.is_some());

@@ -4,7 +4,7 @@ use encoding_rs::WINDOWS_1252;
 
 use super::*;
 
-/// What a list says: name, full name, mail address, password and groups of each.
+/// The username, name, email, password and groups of each row.
 fn said(bytes: &[u8]) -> Vec<String> {
     let staff = Staff::read(bytes, None).unwrap();
     let line = |person: &Person| {

@@ -1,4 +1,4 @@
-//! The first reading: keeps what is small, and counts what is large.
+//! First pass over an XEP-0227 export: keeps small data in memory and counts the rest.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,7 +27,7 @@ use crate::state::rosters::Subscription;
 use crate::stream::{Element, ns};
 
 const SCRAM: &str = "urn:xmpp:pie:0#scram";
-/// How many accounts get their keys together.
+/// How many accounts have their SCRAM credentials derived in one batch.
 const TOGETHER: usize = 512;
 
 #[derive(Default)]
@@ -37,17 +37,18 @@ pub struct Accounts {
     tally: Tally,
     domain: Option<Domain>,
     people: BTreeMap<Localpart, Person>,
-    /// What is small, by its owner.
+    /// Rosters by owner.
     rosters: BTreeMap<Localpart, Roster>,
     privacy_lists: PrivacyLists,
     seen: Vec<Line>,
     nodes: Nodes,
-    /// Who has a vCard, and whether it is only one of the newer kind.
+    /// The users who have a vCard, and whether it exists only as vCard4.
     vcards: BTreeMap<Localpart, bool>,
     own: Own,
-    /// Accounts whose password is their own name, as Openfire's plugin writes it.
+    /// The number of accounts whose password equals their username, as Openfire's export plugin
+    /// writes them.
     suspicious: usize,
-    /// Whether contacts without a group have an empty one, which only that plugin does.
+    /// Whether ungrouped contacts have an empty group, which identifies Openfire's export plugin.
     is_of_plugin: bool,
     /// See [`offline::export_time`].
     exported: Timestamp,
@@ -119,7 +120,7 @@ impl Accounts {
         }
     }
 
-    /// Leaves out those that are empty or cannot come over.
+    /// Drops rosters that are empty or cannot be imported.
     fn check_rosters(&mut self) {
         let report = &mut self.report;
         self.rosters
@@ -132,7 +133,7 @@ impl Accounts {
                 Err(why) => {
                     report.lose(
                         name.to_string(),
-                        format!("the contact list cannot come over: {why}"),
+                        format!("the roster cannot be imported: {why}"),
                     );
                     false
                 }
@@ -216,7 +217,7 @@ impl Accounts {
         }
     }
 
-    /// Takes what Hearth knows of an account besides.
+    /// Reads the account details that Hearth's own export adds.
     fn about(&mut self, owner: &str, element: &Element) {
         let Some(Person { account, .. }) = self.person(owner) else {
             return;
@@ -331,7 +332,7 @@ fn ejabberd_credential(text: &str) -> Option<Credential> {
 impl Take for Accounts {
     fn host(&mut self, name: &str) -> Result<()> {
         let domain =
-            Domain::parse(name).map_err(|_| Problem::new(format!("{name} is no domain")))?;
+            Domain::parse(name).map_err(|_| Problem::new(format!("{name} is not a valid domain")))?;
         let first = self.domain.get_or_insert_with(|| domain.clone());
         if *first == domain {
             return Ok(());
@@ -378,7 +379,7 @@ impl Take for Accounts {
     }
 
     fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()> {
-        // All else asks for its part itself.
+        // The other elements check for themselves whether their part is selected.
         let is_of_user = matches!(place.name(), "user" | "items" | "pubsub");
         let is_wanted = !is_of_user || self.options.parts.has(Part::Users);
         self.report.heed(is_wanted);
@@ -396,7 +397,7 @@ impl Take for Accounts {
                 let at = is_message.then_some(sent.unwrap_or(self.exported));
                 self.message(owner, &part, at, "messages that wait");
             }
-            // Nodes of somebody without an account stay behind with him.
+            // The nodes of a user without an account are not imported.
             ("items", ..) | (_, "pubsub", _) if self.person(owner).is_none() => {}
             ("items", "item", ns::PUBSUB) => {
                 let node = place.attr("node").unwrap_or_default();

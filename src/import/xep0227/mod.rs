@@ -1,8 +1,8 @@
-//! XEP-0227: accounts as Prosody and ejabberd export them. Groups, rooms and settings are not in it,
-//! but Hearth adds its own.
+//! Reads XEP-0227 exports, as written by Prosody and ejabberd. The format has no groups, rooms or
+//! settings, so Hearth's own exports add them as an extension.
 //!
-//! It may be split into several files, which name each other or stand in one folder. Prosody writes
-//! the same things again and again, and both users have their own copy of a message.
+//! An export may be split into files that include each other or share a directory. Prosody repeats
+//! the same data many times, and both parties have their own copy of a message.
 
 mod accounts;
 mod nodes;
@@ -29,10 +29,10 @@ pub use accounts::Accounts;
 const PIE: &str = "urn:xmpp:pie:0";
 const INCLUDE: &str = "http://www.w3.org/2001/XInclude";
 
-/// The most files of one export.
+/// The maximum number of files in one export.
 const FILES_MAX: usize = 1_000_000;
 
-/// The files of an export in a folder.
+/// The XML files in an export directory.
 pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -51,7 +51,7 @@ pub fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Whether an element may be larger than memory.
+/// Whether an element may not fit in memory, so that its children must be streamed.
 fn is_large(element: &Element, _: usize) -> bool {
     match element.name() {
         "server-data" | "host" | "user" | "archive" | "offline-messages" => {
@@ -63,11 +63,11 @@ fn is_large(element: &Element, _: usize) -> bool {
     }
 }
 
-/// What gets the parts of the accounts.
+/// Receives the hosts, users and data elements of an export.
 trait Take {
     fn host(&mut self, name: &str) -> Result<()>;
     fn user(&mut self, user: &Element) -> Result<()>;
-    /// `place` is the first tag of the element around it.
+    /// `parent` is the start tag of the enclosing element.
     fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()>;
 }
 
@@ -90,7 +90,7 @@ fn read(path: &Path, wrap: Wrap, take: &mut impl Take) -> Result<()> {
             Problem::File(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
                 named(&Problem::cut("before its last line"))
             }
-            Problem::File(error) => named(&format!("is no XEP-0227: {error}")),
+            Problem::File(error) => named(&format!("is not a valid XEP-0227 file: {error}")),
             other => other,
         })?;
         for name in included {
@@ -111,7 +111,7 @@ fn read(path: &Path, wrap: Wrap, take: &mut impl Take) -> Result<()> {
     Ok(())
 }
 
-/// Reads a file, and returns the names of those that it includes.
+/// Reads a file, and returns the names of the files that it includes.
 fn read_file(input: impl Read, take: &mut impl Take) -> Result<Vec<String>> {
     let mut pieces = Pieces::new(input, is_large);
     let (mut places, mut owner, mut included) = (Vec::<Element>::new(), String::new(), Vec::new());
@@ -140,14 +140,14 @@ fn read_file(input: impl Read, take: &mut impl Take) -> Result<Vec<String>> {
     Ok(included)
 }
 
-/// The message that an element of an archive has, and when it was sent.
+/// The message in an archive entry, and when it was sent.
 fn archived(element: &Element) -> Option<(&Element, Timestamp)> {
     let forwarded = element.child("forwarded", ns::FORWARD)?;
     let message = forwarded.child("message", ns::CLIENT)?;
     Some((message, stamp(forwarded)?))
 }
 
-/// When a message was sent that is in `around`, or is it.
+/// The time in the `<delay>` child of a message or of its `<forwarded>` wrapper.
 fn stamp(around: &Element) -> Option<Timestamp> {
     time(around.child("delay", ns::DELAY)?.attr("stamp")?)
 }

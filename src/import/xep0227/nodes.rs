@@ -1,5 +1,5 @@
-//! What users have published: pictures, bookmarks, keys. How a node is configured may stand before or
-//! behind its items.
+//! PEP nodes in an XEP-0227 export: avatars, bookmarks, encryption keys. A node's configuration may
+//! come before or after its items.
 
 use std::collections::BTreeMap;
 
@@ -17,14 +17,14 @@ use crate::stream::{Element, ns};
 #[derive(Default)]
 pub struct Nodes(BTreeMap<(Localpart, String), Node>);
 
-/// The places of the nodes among all.
+/// The index of each node, by owner and name.
 pub type Places = BTreeMap<(Localpart, String), u64>;
 
 impl Nodes {
-    /// The node of somebody, which is new if it was not named before.
+    /// A user's node, which is created on first mention.
     pub fn find(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
         let owner = Localpart::parse(owner).ok()?;
-        // Bookmarks in one list are no node here.
+        // The legacy bookmark list is not a node in Hearth.
         if !check::is_node_name(name) || name == ns::BOOKMARK_LIST {
             return None;
         }
@@ -36,7 +36,7 @@ impl Nodes {
         Some(self.0.entry((owner, name.to_owned())).or_insert(new))
     }
 
-    /// Takes what only owners of nodes can see.
+    /// Reads the `pubsub#owner` data: configuration, affiliations and subscriptions.
     pub fn configure(&mut self, owner: &str, all: &Element) {
         for part in all.children() {
             let name = part.attr("node").unwrap_or_default();
@@ -70,7 +70,7 @@ impl Nodes {
         self.0.len() as u64
     }
 
-    /// The nodes in the order of their places.
+    /// The nodes in index order, with the map of their indexes.
     pub fn into_places(self) -> (Places, Vec<Node>) {
         let (keys, nodes): (Vec<_>, Vec<_>) = self.0.into_iter().unzip();
         (keys.into_iter().zip(0..).collect(), nodes)

@@ -1,4 +1,4 @@
-//! What Hearth adds to XEP-0227: all that is nobody's own, each thing as a line of an import.
+//! Hearth's extension of XEP-0227: data that belongs to no user, each record as an import line.
 
 use crate::actions::import::check;
 use crate::actions::import::line::Line;
@@ -9,16 +9,16 @@ use crate::import::openfire::ACCESS;
 use crate::import::report::Report;
 use crate::stream::Element;
 
-/// The things that are small enough to be kept.
+/// The records that are small enough to keep in memory.
 #[derive(Default)]
 pub struct Own {
     pub services: Vec<Line>,
-    /// What needs accounts.
+    /// Groups and rooms, which must be imported after the accounts.
     pub places: Vec<Line>,
     pub properties: Vec<Line>,
 }
 
-/// Reads a thing. `None` if a newer release has written it.
+/// Parses a record. `None` if a newer release wrote it.
 pub fn line(element: &Element) -> Option<Line> {
     serde_json::from_str(&element.text()).ok()
 }
@@ -32,7 +32,7 @@ impl Own {
         (report, tally): (&mut Report, &mut Tally),
     ) {
         let Some(mut line) = line(element) else {
-            let why = "things of a newer release, which this one does not know";
+            let why = "records of a newer release, which this one cannot read";
             report.lose("some", why);
             return;
         };

@@ -1,4 +1,4 @@
-//! The second reading: brings what is large into its order.
+//! Second pass over an XEP-0227 export: sorts the large data into import order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,21 +20,21 @@ pub struct Second<'t> {
     domain: &'t Domain,
     parts: &'t Parts,
     places: &'t Places,
-    /// Who has a vCard, and whether it is only one of the newer kind.
+    /// The users who have a vCard, and whether it exists only as vCard4.
     vcards: &'t BTreeMap<Localpart, bool>,
-    /// Things that came already, since some exports repeat them.
+    /// Elements already seen, because some exports repeat them.
     known: BTreeSet<String>,
     /// The time for offline messages that have none.
     exported: Timestamp,
-    /// How many of those there were, which keeps them in their order.
+    /// The number of undated messages so far, which keeps them in order.
     undated: i64,
     to: To<'t>,
 }
 
-/// Where things go until it is their turn.
+/// Where data is buffered until its turn in the import.
 pub struct To<'t> {
     pub belongings: &'t mut Belongings,
-    /// What needs its room first.
+    /// Data that must be imported after its room.
     pub of_rooms: &'t mut Documents,
     pub kept: &'t mut merge::Messages,
 }
@@ -130,7 +130,8 @@ impl<'t> Second<'t> {
         }
     }
 
-    /// A message in a room, or a node of the service. All else is known from the first reading.
+    /// Handles a room message or a node of the PubSub service. The first pass has kept everything
+    /// else.
     fn own(&mut self, element: &Element) -> Result<()> {
         match own::line(element) {
             Some(Line::Message(message)) if self.parts.has(Part::History) => {

@@ -24,8 +24,7 @@ use crate::state::{Authority, Command, Proposal, RequestId};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// A port below those that systems give to outgoing connections, so that it stays free while its
-/// node is away.
+/// A free port below the ephemeral range, so that it stays free while its node is stopped.
 fn free() -> SocketAddr {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     let first = u16::try_from(std::process::id() % 1000).unwrap() * 10 + 20_000;
@@ -45,7 +44,7 @@ fn config(dir: &Path, listen: SocketAddr, seeds: &[SocketAddr], format: u8) -> C
         bootstrap_expect: seeds.len(),
         seeds,
         format,
-        // A node that the machine keeps waiting is to go on serving.
+        // Long timeouts, so that a node keeps serving on an overloaded machine.
         fence_after_ms: 20_000,
         down_after_ms: 40_000,
         ..config::Cluster::default()
@@ -57,8 +56,8 @@ fn config(dir: &Path, listen: SocketAddr, seeds: &[SocketAddr], format: u8) -> C
     }
 }
 
-/// A node on a runtime of its own, which ends with it: connections would outlive it on a shared
-/// one.
+/// A node on its own runtime, which stops with it. On a shared runtime its connections would
+/// outlive it.
 struct Running {
     opened: Option<Opened>,
     runtime: Option<Runtime>,
@@ -110,7 +109,7 @@ impl Drop for Running {
     }
 }
 
-/// Starts nodes with these newest formats.
+/// Starts one node per entry of `formats`, which is the newest format that the node supports.
 async fn start(formats: &[u8]) -> Vec<(Running, TempDir)> {
     let seeds: Vec<SocketAddr> = formats.iter().map(|_| free()).collect();
     let dirs: Vec<TempDir> = formats
@@ -130,7 +129,8 @@ async fn start(formats: &[u8]) -> Vec<(Running, TempDir)> {
     nodes
 }
 
-/// The leader may have heard of a node, and acted on it, before that node has its answer.
+/// Checks the node's own view: the leader may have acted on a node's request before that node gets
+/// the response.
 fn serves(node: &Opened) -> bool {
     node.cluster.is_up() && node.cluster.group().lease().is_valid()
 }
@@ -169,7 +169,7 @@ fn set(value: &str) -> Proposal {
     }
 }
 
-/// Who asks it may have lost its own data, and be the one that founds.
+/// The peer that probes it may have lost its own data and be the designated founder.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_starting_node_does_not_look_like_a_new_one() {
     let (first, listen, dir) = (free(), free(), tempfile::tempdir().unwrap());
@@ -177,7 +177,7 @@ async fn a_starting_node_does_not_look_like_a_new_one() {
     until(|| serves(&before)).await;
     let cluster = before.raft.identity().cluster_id;
     before.stop().await;
-    // It takes connections and says nothing: whoever asks it while opening is slow to open.
+    // A seed that accepts connections but never responds, which slows down the starting node.
     let mute = Taken::bind("127.0.0.1:0").unwrap();
     let config = config(
         dir.path(),
@@ -231,8 +231,8 @@ async fn any_node_takes_proposals_and_reads_what_was_acknowledged() {
     }
 }
 
-/// Nobody can have the membership changed before somebody leads, and nobody is elected by those who
-/// are not found.
+/// The stored addresses cannot be updated without a leader, and no leader can be elected among
+/// nodes that cannot reach each other.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_have_all_moved_find_each_other_by_the_seeds() {
     let (running, dirs): (Vec<Running>, Vec<TempDir>) = start(&[0, 0, 0]).await.into_iter().unzip();
@@ -307,10 +307,10 @@ async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() 
     assert_eq!(late, Err(RelayError::Gone));
 }
 
-/// D8: the newest format that all members read is written, and no newer one.
+/// The cluster writes the newest format that all members can read, and no newer one.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
-    // The first one founds the cluster, and must not refuse the old one.
+    // The first node founds the cluster, and must not reject the older one.
     let mut nodes = start(&[0, 1, 0]).await;
     until(|| {
         nodes[0]

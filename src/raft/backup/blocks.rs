@@ -1,18 +1,16 @@
-//! Cuts a stream into blocks, so that its reader can tell a stream that ends too soon from a
-//! damaged one.
+//! Frames a stream in blocks, so that a reader can distinguish truncation from corruption.
 //!
 //! ```text
-//! block*: length u32 · the same with all bits turned · bytes
+//! block*: length u32 · bitwise complement of the length · bytes
 //! ```
 //!
-//! The last block is empty. The bytes have a checksum of their own; it is not the matter of this
-//! file.
+//! The last block is empty. The content has its own checksum, which is not verified here.
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::rc::Rc;
 
-/// Writes blocks, one for each call.
+/// Writes one block per call to `write`.
 pub struct BlockWriter<W>(W);
 
 impl<W: Write> BlockWriter<W> {
@@ -49,12 +47,12 @@ impl<W: Write> Write for BlockWriter<W> {
     }
 }
 
-/// What became of a stream of blocks.
+/// The progress of a [`BlockReader`], shared with the code that reports its errors.
 #[derive(Clone, Debug, Default)]
 pub struct Course {
     /// How many bytes were read.
     pub bytes: Rc<Cell<u64>>,
-    /// Whether it ended before the last block.
+    /// Whether the stream ended before the last block.
     pub is_cut: Rc<Cell<bool>>,
 }
 
@@ -62,7 +60,7 @@ pub struct Course {
 pub struct BlockReader<R> {
     input: R,
     course: Course,
-    /// What is left of the present block. `None` after the last one.
+    /// Bytes remaining in the current block. `None` after the last block.
     left: Option<u32>,
 }
 

@@ -1,14 +1,15 @@
-//! The bytes of a backup.
+//! The backup file format.
 //!
 //! ```text
-//! "HRTHBKUP" · container u16 · head length u32 · the same with all bits turned
+//! "HRTHBKUP" · container u16 · head length u32 · bitwise complement of the length
 //! head (JSON) · crc32 of everything before
-//! blocks with a snapshot file: the records of the state, those of the ledgers, then the files in pieces
+//! blocks with a snapshot file: state records, table records, then file chunks
 //! ```
 //!
-//! The first two lines stay the same in all containers, so that a release can say who wrote a backup
-//! that it cannot read. The number changes with anything else here or in the format of snapshot
-//! files. What is in the records has the format number of docs/formats.md.
+//! The first two lines are the same in every container version, so that a release can report which
+//! release wrote a backup that it cannot read. The container version changes with anything else
+//! here, or with the snapshot file format. The records' content is versioned by the format number
+//! of docs/formats.md.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -29,28 +30,28 @@ use crate::state::files::FileHash;
 
 const MAGIC: &[u8; 8] = b"HRTHBKUP";
 const CONTAINER: u16 = 1;
-/// The largest head, in bytes. A larger length is damage.
+/// Maximum size of the header, in bytes. A larger length means corruption.
 const HEAD_MAX: usize = 1024 * 1024;
-/// Marks the records of ledgers. No collection of the state has such a number.
+/// Tag bit of table records. No collection number has it.
 const LEDGER: u8 = 0x80;
-/// Marks the pieces of files. No ledger has such a number.
+/// Tag of file chunks. No table has this number.
 const FILE: u8 = 0xff;
 
-/// What a backup says of itself.
+/// A backup's metadata.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Head {
     /// The release that wrote it.
     pub release: String,
     /// The newest format of its records.
     pub format: u8,
-    /// The cluster that it was made of.
+    /// The cluster that it was taken from.
     pub cluster: Uuid,
     /// The last log entry that it includes.
     pub index: u64,
-    /// When it was begun.
+    /// When the backup was started.
     pub time: Timestamp,
     pub domain: String,
-    /// How many things there are of each kind.
+    /// The number of objects of each kind.
     pub counts: BTreeMap<String, u64>,
 }
 
@@ -66,7 +67,7 @@ pub enum Record {
         key: u64,
         value: Bytes,
     },
-    /// The pieces of a file follow each other.
+    /// A chunk of a file. A file's chunks are consecutive.
     File {
         hash: FileHash,
         piece: Bytes,
@@ -75,7 +76,7 @@ pub enum Record {
 
 impl Record {
     /// # Errors
-    /// The bytes are no record.
+    /// The bytes are not a valid record.
     pub(super) fn read(number: u8, bytes: Vec<u8>) -> io::Result<Self> {
         if number < LEDGER {
             return Ok(Self::State {
@@ -148,7 +149,7 @@ impl<W: Write> BackupWriter<W> {
     }
 }
 
-/// Reads the head. Gives its length, too.
+/// Reads the header and returns it with its length in bytes.
 ///
 /// # Errors
 /// See [`BackupError`].
@@ -175,7 +176,7 @@ pub fn read_head(input: &mut impl Read) -> Result<(Head, u64), BackupError> {
     if crc32fast::hash(&bytes[..to]).to_be_bytes() != bytes[to..] {
         return Err(damaged());
     }
-    /// What every release can read.
+    /// The header fields that every release can read.
     #[derive(Deserialize)]
     struct Writer {
         release: String,

@@ -1,10 +1,10 @@
-//! Backups: everything that is replicated, at one log index, as one stream of bytes.
+//! Backups: all replicated data at one log index, as a single byte stream.
 //!
-//! A backup is what a node that joins receives, but it ends where the state ends: a record of the
-//! future would make no sense in a restored cluster.
+//! A backup has the same content as the snapshot that a joining node receives, but its tables end
+//! where the state ends: later records would make no sense in a restored cluster.
 //!
 //! ```text
-//! state and ledgers ── source ──▶ bytes ── reader ──▶ records ── restore ──▶ a new data directory
+//! state and tables ── source ──▶ bytes ── reader ──▶ records ── restore ──▶ a new data directory
 //! ```
 //!
 //! [`format`](mod@format) describes the bytes.
@@ -26,14 +26,14 @@ pub use source::Backups;
 /// Why a backup cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    #[error("this is no backup, or its beginning is damaged")]
+    #[error("this is not a backup, or its header is damaged")]
     NoBackup,
-    #[error("the backup is cut off: its end is missing")]
+    #[error("the backup is truncated")]
     Cut,
-    /// Something before this byte was changed.
-    #[error("the backup is damaged somewhere before its byte {0}")]
+    /// The corruption is before this byte offset.
+    #[error("the backup is damaged somewhere before byte {0}")]
     Damaged(u64),
-    /// A part can be read but does not fit the rest.
+    /// A part is readable but inconsistent with the rest.
     #[error("the backup is damaged: {0}")]
     Contradiction(String),
     #[error(

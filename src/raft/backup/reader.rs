@@ -1,4 +1,4 @@
-//! Reads a backup record by record. It is intact only if the last one comes without an error.
+//! Reads a backup record by record. It is intact only if iteration ends without an error.
 
 use std::io::{self, BufReader, Read};
 
@@ -7,10 +7,10 @@ use super::blocks::{BlockReader, Course};
 use super::format::{Head, Record, read_head};
 use crate::raft::snapshot::format::SnapshotReader;
 
-/// How much is read at a time, in bytes.
+/// In bytes.
 const BUFFER: usize = 256 * 1024;
 
-/// See the module.
+/// An iterator over a backup's records.
 pub struct BackupReader<R: Read> {
     head: Head,
     records: SnapshotReader<BlockReader<BufReader<R>>>,
@@ -18,7 +18,7 @@ pub struct BackupReader<R: Read> {
 }
 
 impl<R: Read> BackupReader<R> {
-    /// Reads the head.
+    /// Reads the header.
     ///
     /// # Errors
     /// See [`BackupError`].
@@ -50,7 +50,7 @@ impl<R: Read> Iterator for BackupReader<R> {
     }
 }
 
-/// The cause of an error, in the words of backups.
+/// Classifies an I/O error as truncation, corruption or other.
 fn explained(error: io::Error, course: &Course) -> BackupError {
     match error.kind() {
         _ if course.is_cut.get() => BackupError::Cut,

@@ -1,8 +1,8 @@
-//! Makes the data directory of a new cluster of one node from a backup.
+//! Restores a backup into the data directory of a new single-node cluster.
 //!
-//! The cluster gets a new id, so no node of the old one is let in. Everything is written to a
-//! folder inside the directory, and moved when it is complete: the directory may be the root of a
-//! disk.
+//! The cluster gets a new id, so no node of the old one can join. Everything is written to a
+//! staging subdirectory and moved up when complete. The directory itself cannot be renamed into
+//! place, because it may be a mount point.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -26,16 +26,16 @@ use crate::raft::storage::{Engine, Op, Space};
 use crate::raft::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 use crate::raft::writer::{Job, Writer};
 
-/// Where everything is until it is complete.
+/// Holds the restored data until it is complete.
 const UNFINISHED: &str = "restoring";
-/// What a new file system has of its own.
+/// Present on a new file system, which still counts as empty.
 const LOST_AND_FOUND: &str = "lost+found";
-/// How many bytes of ledger records are written at a time.
+/// How many bytes of table records are written at a time.
 const BATCH: usize = 1024 * 1024;
 
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
-    #[error("{0} is not empty; a backup is restored to an empty directory only")]
+    #[error("{0} is not empty; a backup can only be restored to an empty directory")]
     NotEmpty(PathBuf),
     #[error("{0} is being restored by another process")]
     InUse(PathBuf),
@@ -47,8 +47,8 @@ pub enum RestoreError {
     Disk { dir: PathBuf, error: io::Error },
 }
 
-/// Restores the state of the log index `index`, and returns the id of the new cluster. If it fails,
-/// the directory is as empty as before. Blocks.
+/// Restores the state at log index `index` and returns the new cluster's id. On failure the
+/// directory is left empty, as before. Blocks.
 ///
 /// # Errors
 /// See [`RestoreError`].
@@ -71,7 +71,7 @@ pub fn restore(
         Ok(cluster)
     });
     if restored.is_err() {
-        let _ = clear(dir); // the first error is the one to tell
+        let _ = clear(dir); // report the original error
         if is_new {
             let _ = fs::remove_dir(dir);
         }
@@ -79,7 +79,7 @@ pub fn restore(
     restored
 }
 
-/// Makes sure that the directory is empty and stays so. What a killed restore has left is deleted.
+/// Locks the directory and checks that it is empty. Leftovers of a killed restore are deleted.
 fn claim(dir: &Path) -> Result<File, RestoreError> {
     let disk = |error| RestoreError::Disk {
         dir: dir.to_owned(),
@@ -108,7 +108,8 @@ fn contents(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-/// Deletes everything. The folder of unfinished work goes last: it says that all of it may go.
+/// Deletes everything. The staging directory goes last, because it marks the rest as safe to
+/// delete.
 fn clear(dir: &Path) -> io::Result<()> {
     let mut paths = contents(dir)?;
     paths.sort_by_key(|path| path.ends_with(UNFINISHED));
@@ -136,7 +137,7 @@ fn fill(
     let stopped = runtime.block_on(data.writer.stop());
     written?;
     stopped.map_err(disk)?;
-    // The last file: without it a node does not start on the directory.
+    // Written last: without it, a node does not start on the directory.
     data.identity.write(dir).map_err(disk)?;
     Ok(data.identity.cluster_id)
 }
@@ -181,7 +182,7 @@ fn write(
     Ok(runtime.block_on(data.writer.write(ops))?)
 }
 
-/// The last batch is durable with the next durable write.
+/// The last batch becomes durable with the next durable write.
 fn write_ledgers(
     writer: &Writer,
     records: &mut Peekable<impl Iterator<Item = Result<Record, BackupError>>>,
@@ -198,7 +199,7 @@ fn write_ledgers(
     let (mut ops, mut size) = (Vec::new(), 0);
     while let Some(record) = records.next_if(|next| !matches!(next, Ok(Record::File { .. }))) {
         let Record::Ledger { space, key, value } = record? else {
-            let what = "the state goes on after the ledgers".to_owned();
+            let what = "state records follow the table records".to_owned();
             return Err(BackupError::Contradiction(what));
         };
         size += value.len();
@@ -226,7 +227,7 @@ fn write_files(
     Ok(files.finish()?)
 }
 
-/// The node may run as another user than the one who restores.
+/// The node may run as a different user from the one who restores.
 fn give_to_owner(dir: &Path, unfinished: &Path) -> io::Result<()> {
     let (wanted, own) = (fs::metadata(dir)?, fs::metadata(unfinished)?);
     if (wanted.uid(), wanted.gid()) == (own.uid(), own.gid()) || own.uid() != 0 {
@@ -245,7 +246,7 @@ fn give(path: &Path, user: u32, group: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Moves everything to its place, the identity last.
+/// Moves everything out of the staging directory, the identity file last.
 fn publish(dir: &Path, unfinished: &Path) -> io::Result<()> {
     let mut paths = contents(unfinished)?;
     paths.sort_by_key(|path| path.ends_with(identity::FILE));

@@ -1,4 +1,4 @@
-//! Makes a backup of a running node.
+//! Takes a backup of a running node.
 
 use std::io::{self, Write};
 use std::ops::Range;
@@ -22,15 +22,14 @@ use crate::raft::storage::{LedgerReader, Order, Space};
 use crate::state::Ledger;
 use crate::state::files::FileHash;
 
-/// How many backups a node makes at a time.
 const TOGETHER: usize = 2;
-/// How many ledger records are read at a time.
+/// How many table records are read at a time.
 const STEP: usize = 128;
 /// How long a backup waits for a corrupt copy to be replaced from a peer.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(10);
 const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What a node makes its backups from. Clones share it.
+/// Starts backups of this node. Clones share the concurrency limit.
 #[derive(Clone)]
 pub struct Backups {
     /// The cluster of this node.
@@ -41,7 +40,7 @@ pub struct Backups {
     free: Arc<Semaphore>,
 }
 
-/// A backup that is about to be made. What the ledgers have now stays in them.
+/// A backup that is about to be written. No table records are deleted while it lives.
 pub struct Backup {
     ledgers: Ledgers,
     files: FileStore,
@@ -51,7 +50,7 @@ pub struct Backup {
 }
 
 impl<R: Replica> RaftNode<R> {
-    /// For backups of this node.
+    /// Creates the handle that starts backups of this node.
     pub fn backups(&self) -> Backups {
         Backups {
             cluster: self.identity().cluster_id,
@@ -64,18 +63,18 @@ impl<R: Replica> RaftNode<R> {
 }
 
 impl Backups {
-    /// Lets nothing be deleted from the ledgers that the state refers to, for as long as the result
-    /// lives. Call it before the state is read.
+    /// Pauses the deletion of table records until the guard is dropped. Call it before reading the
+    /// state.
     pub fn keep(&self) -> Kept {
         self.ledgers.keep()
     }
 
-    /// Whether somebody reads what the state referred to a while ago.
+    /// Whether deletions are paused because an older state is being read.
     pub fn are_read(&self) -> bool {
         self.ledgers.are_kept()
     }
 
-    /// Call it before the state is read. `None` while the node makes as many as it can.
+    /// Call it before reading the state. `None` if the node is at its limit of concurrent backups.
     pub fn begin(&self) -> Option<Backup> {
         let permit = Arc::clone(&self.free).try_acquire_owned().ok()?;
         Some(Backup {
@@ -89,8 +88,8 @@ impl Backups {
 }
 
 impl Backup {
-    /// Writes this state with its ledgers, as fast as the stream is read. Its last item is an error
-    /// if the backup is not whole.
+    /// Streams this state and its tables, as fast as the stream is read. The last item is an error
+    /// if the backup is incomplete.
     ///
     /// # Errors
     /// The thread cannot be started.
@@ -104,7 +103,7 @@ impl Backup {
         })
     }
 
-    /// Streams what `write` writes from the ledgers. See [`streamed`].
+    /// Streams the output of `write`, which may read the tables. See [`streamed`].
     ///
     /// # Errors
     /// The thread cannot be started.
@@ -141,8 +140,8 @@ impl Backup {
         writer.finish()
     }
 
-    /// Leaves out the files of which this node has no intact copy. Whoever reads the backup finds that
-    /// out by comparing the files with the state.
+    /// Skips files of which this node has no intact copy. A reader detects that by comparing the
+    /// files with the state.
     fn write_files(
         &self,
         writer: &mut BackupWriter<impl Write>,
@@ -171,7 +170,7 @@ impl Backup {
         Ok(())
     }
 
-    /// Writes those records of a ledger that the state refers to.
+    /// Writes the records of a table that the state refers to.
     fn write_ledger(
         &self,
         writer: &mut BackupWriter<impl Write>,

@@ -1,7 +1,7 @@
-//! Streams to a client what a thread writes.
+//! Streams the output of a blocking thread to a client.
 //!
-//! The node serves others meanwhile, so it takes its time: the thread has a low priority, and pauses
-//! after each part. There is one part in memory, however much there is.
+//! The node keeps serving other clients meanwhile, so the thread has a low priority and pauses
+//! after each chunk. Only one chunk is queued, whatever the total size.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -19,22 +19,22 @@ use tokio_stream::wrappers::ReceiverStream;
 use crate::raft::progress::Progress;
 use crate::raft::throttle::Throttle;
 
-/// How many parts wait to be sent.
+/// How many chunks may wait to be sent.
 const QUEUE: usize = 1;
-/// How long a client may take for one part. Meanwhile nothing is deleted from the ledgers.
+/// How long a client may take to accept one chunk. Table deletions are paused meanwhile.
 const PATIENCE: Duration = Duration::from_secs(300);
-/// How often it is tried to send a part to a slow client.
+/// How often sending to a slow client is retried.
 const ROUND: Duration = Duration::from_millis(5);
-/// The pause after each part, as a multiple of the time it took. The client that gets the part has
-/// about as much work with it, often on the same machine.
+/// The pause after each chunk, as a multiple of the time it took. The receiving client has about as
+/// much work with it, often on the same machine.
 const PAUSE_FACTOR: u32 = 1;
-/// The same while others write.
+/// The pause factor while the cluster is taking writes.
 const BUSY_PAUSE_FACTOR: u32 = 25;
-/// How much nicer (nice(2)) the thread is than the others.
+/// Added to the thread's nice(2) value.
 const NICER: i32 = 19;
 
-/// Runs `write` as fast as the stream is read. Each of its writes is a part. The last item is an error
-/// if not everything was written.
+/// Runs `write` as fast as the stream is read. Each of its writes becomes a chunk. The last item is
+/// an error if the output is incomplete.
 ///
 /// # Errors
 /// The thread cannot be started.
@@ -51,31 +51,31 @@ where
     let done = Arc::clone(&is_whole);
     let run = move || {
         let own = getpriority_process(None).unwrap_or(0);
-        let _ = setpriority_process(None, own + NICER); // it only takes more from the others
+        let _ = setpriority_process(None, own + NICER); // best effort
         match write(PartSender::new(parts.clone(), progress)) {
             Ok(()) => done.store(true, Ordering::Release),
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
-                tracing::info!(name, "the client has left before the end of its download");
+                tracing::info!(name, "the client disconnected before its download finished");
             }
-            Err(error) => tracing::error!(name, %error, "a download was broken off"),
+            Err(error) => tracing::error!(name, %error, "a download was aborted"),
         }
-        drop(parts); // not before: its end is the end of the stream
+        drop(parts); // last, because this ends the stream
     };
     thread::Builder::new().name(name.into()).spawn(run)?;
     let end = async move {
         let is_whole = is_whole.load(Ordering::Acquire);
-        (!is_whole).then(|| Err(io::Error::other("the download was broken off")))
+        (!is_whole).then(|| Err(io::Error::other("the download was aborted")))
     };
     let end = stream::once(end).filter_map(future::ready);
     Ok(ReceiverStream::new(sent).map(Ok).chain(end))
 }
 
-/// Hands parts to the client, and pauses before each.
+/// Sends chunks to the client, pausing before each.
 pub struct PartSender {
     parts: mpsc::Sender<Bytes>,
     throttle: Throttle,
     progress: Progress,
-    /// How far the log was applied when the last part was sent.
+    /// The applied index when the last chunk was sent.
     applied: u64,
 }
 
@@ -89,7 +89,7 @@ impl PartSender {
         }
     }
 
-    /// Pauses for longer while others write.
+    /// Pauses for longer while the cluster is taking writes.
     fn pause(&mut self) {
         let applied = self.progress.applied();
         let is_busy = applied != self.applied;
@@ -101,7 +101,7 @@ impl PartSender {
         self.throttle.pause();
     }
 
-    /// Waits without a runtime: that may end before this thread does.
+    /// Polls instead of using the runtime, which may shut down before this thread ends.
     fn send(&self, mut part: Bytes) -> io::Result<()> {
         let since = Instant::now();
         loop {
@@ -111,7 +111,7 @@ impl PartSender {
                 Err(TrySendError::Full(part)) => part,
             };
             if since.elapsed() > PATIENCE {
-                return Err(io::Error::other("its client has stopped reading"));
+                return Err(io::Error::other("the client has stopped reading"));
             }
             thread::sleep(ROUND);
         }

@@ -88,7 +88,7 @@ impl FileStore {
     /// Like [`FileStore::verify`], but bypasses the page cache.
     ///
     /// # Errors
-    /// See there.
+    /// See [`FileStore::verify`].
     pub async fn scrub(&self, hash: FileHash) -> io::Result<()> {
         self.verify_with(hash, Verification::FromDisk).await
     }
@@ -98,7 +98,7 @@ impl FileStore {
         self.0.corrupt_copies.load(Ordering::Relaxed)
     }
 
-    /// Grows whenever a stored file turns out to be corrupt or gone.
+    /// A counter that increases whenever a stored file turns out to be corrupt or missing.
     pub fn losses(&self) -> u64 {
         self.0.losses.load(Ordering::SeqCst)
     }

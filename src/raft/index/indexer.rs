@@ -1,6 +1,6 @@
-//! Brings the index up to date, and makes it again when it is lost.
+//! Keeps the archive index up to date, and rebuilds it when it is lost.
 //!
-//! Messages are indexed in groups, because a group costs little more than one message.
+//! Messages are indexed in batches, because a batch costs little more than one message.
 
 use std::io;
 use std::ops::Range;
@@ -14,13 +14,13 @@ use crate::raft::marks;
 use crate::raft::storage::{LedgerReader, Order, Space};
 use crate::raft::writer::Writer;
 
-/// So many messages wait until they are indexed together.
+/// How many unindexed messages accumulate before they are indexed.
 pub(super) const GROUP: u64 = 256;
 
-/// The most messages that are indexed in one step.
+/// The maximum number of messages indexed in one step.
 const STEP: usize = 1024;
 
-/// Keeps the index up to date.
+/// The background task that updates the index.
 pub struct Indexer {
     index: ArchiveIndex,
     writer: Writer,
@@ -55,8 +55,8 @@ impl Task for Indexer {
 }
 
 impl ArchiveIndex {
-    /// Indexes the next messages, if there are enough. Returns whether there may be more.
-    /// All messages before `durable` are known to be so.
+    /// Indexes the next messages, if there are enough. Returns whether there may be more. All
+    /// messages before `durable` are known to be synced.
     async fn extend(
         &self,
         writer: &Writer,
@@ -68,7 +68,7 @@ impl ArchiveIndex {
             return Ok(false);
         }
         if *durable < archived.end {
-            // A crash must not take messages that are in the index.
+            // A crash must not lose messages that are in the index.
             writer.barrier().await?;
             *durable = archived.end;
         }
@@ -87,7 +87,7 @@ impl ArchiveIndex {
             return Ok(false); // after a restart, the state catches up first
         }
         if before.next == 0 && !self.belongs_to_archive(position, archived)? {
-            tracing::warn!("the index belongs to another archive and is made again");
+            tracing::warn!("the index belongs to another archive and is being rebuilt");
             self.make_again()?;
             return Ok(true);
         }
@@ -102,7 +102,7 @@ impl ArchiveIndex {
         Ok(position.next < archived.end)
     }
 
-    /// Adds the next messages to the store, and returns how far it goes then.
+    /// Adds the next messages to the store and returns its new position.
     fn add_messages(&self, position: Position, archived: &Range<u64>) -> io::Result<Position> {
         let ids = position.next.max(archived.start)..archived.end;
         let ledgers = &self.inner.ledgers;
@@ -112,7 +112,7 @@ impl ArchiveIndex {
                 next: last + 1,
                 checksum: crc32fast::hash(stored),
             },
-            // All the rest is erased.
+            // All remaining messages are erased.
             None => Position {
                 next: archived.end,
                 ..position
@@ -123,13 +123,13 @@ impl ArchiveIndex {
             let (_, marks) = marks::split(stored)?;
             entries.extend(marks.into_iter().map(|mark| (mark, id)));
         }
-        // Neighbours find their place by the same way, which the processor still has in its cache.
+        // Sorted keys follow the same search path, which is still in the CPU cache.
         entries.sort_unstable();
         self.with_store(|store| store.add(&entries, position))?;
         Ok(position)
     }
 
-    /// Whether the newest message of the index is the same in the archive.
+    /// Whether the newest indexed message matches the archive's.
     fn belongs_to_archive(&self, position: Position, archived: &Range<u64>) -> io::Result<bool> {
         if position.next <= archived.start {
             return Ok(true); // that message is purged, or there was none

@@ -1,11 +1,11 @@
-//! The index of the archive: which messages have a mark.
+//! The archive (MAM) index: maps index keys to the messages that have them.
 //!
-//! It is made from the archive, off the write path, so it may be a little behind. A reader looks
-//! through the newest messages itself. It is never synced: if a crash or a damaged disk takes its
-//! end or all of it, it is made again.
+//! It is built from the archive off the write path, so it may lag a little; readers scan the
+//! unindexed tail themselves. It is never synced: if a crash or a disk fault loses its end or all
+//! of it, it is rebuilt.
 //!
 //! ```text
-//! Ledgers (messages by number) ── indexer, in groups ──▶ IndexStore (numbers by mark)
+//! Tables (messages by number) ── indexer, in batches ──▶ IndexStore (numbers by index key)
 //!            └── the newest ──▶ find ◀── all others ────────────┘
 //! ```
 
@@ -30,15 +30,15 @@ use super::marks;
 use super::storage::{LedgerReader, Order, Space};
 use crate::state::Mark;
 
-/// How many messages a reader looks through at most. The index is seldom further behind.
+/// The maximum number of unindexed messages that a reader scans. The index rarely lags further.
 const UNINDEXED_MAX: u64 = 8192;
 
-/// How long a reader waits for an index that is further behind.
+/// How long a reader waits for an index that lags further.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Finds archived messages by their marks.
+/// Finds archived messages by index key.
 pub trait FindByMark: Send + Sync {
-    /// The first `limit` messages with this mark in the given order, of those in `ids`. Blocks on
+    /// The first `limit` messages in `ids` that have this index key, in the given order. Blocks on
     /// the disk.
     ///
     /// # Errors
@@ -46,14 +46,14 @@ pub trait FindByMark: Send + Sync {
     fn find(&self, mark: Mark, ids: Range<u64>, order: Order, limit: usize)
     -> io::Result<Vec<u64>>;
 
-    /// A message as it is stored, and all its marks.
+    /// A stored message with all its index keys.
     ///
     /// # Errors
-    /// The disk failed, or the message is damaged.
+    /// The disk failed, or the message is corrupt.
     fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>>;
 }
 
-/// See the module. Clones share it.
+/// A handle to the archive index. Clones share it.
 #[derive(Clone)]
 pub struct ArchiveIndex {
     inner: Arc<Inner>,
@@ -71,14 +71,14 @@ struct Inner {
 /// How far readers can use the store.
 #[derive(Clone, Copy, Debug, Default)]
 struct Indexed {
-    /// The first message that they do not find there, or 0 if the store may be wrong.
+    /// The first message that is not in the store, or 0 if the store may be stale.
     next: u64,
-    /// How often the archive may have got another history.
+    /// Incremented on each invalidation, when the archive's history may have changed.
     doubts: u64,
 }
 
 enum Slot {
-    /// Until it is needed. Most servers without chat never open it.
+    /// Opened lazily. Most servers without chat never open it.
     NotOpen,
     Open(IndexStore),
     Closed,
@@ -99,7 +99,7 @@ impl ArchiveIndex {
         }
     }
 
-    /// Notes which messages the state refers to.
+    /// Records which messages the state refers to.
     pub fn set_archived(&self, archived: Range<u64>) {
         self.inner.archived.send_if_modified(|known| {
             let is_new = *known != archived;
@@ -108,8 +108,8 @@ impl ArchiveIndex {
         });
     }
 
-    /// The archive may get another history from now on. The index is compared with it before it is
-    /// used again.
+    /// Call before the archive's history may change. The index is checked against the archive
+    /// before it is used again.
     pub fn distrust(&self) {
         self.inner.indexed.send_modify(|indexed| {
             indexed.next = 0;
@@ -121,7 +121,7 @@ impl ArchiveIndex {
         *self.inner.indexed.borrow()
     }
 
-    /// The messages that the state refers to, whenever that changes.
+    /// Watches the range of messages that the state refers to.
     pub fn archived(&self) -> watch::Receiver<Range<u64>> {
         self.inner.archived.subscribe()
     }
@@ -134,8 +134,8 @@ impl ArchiveIndex {
         self.with_store(|store| store.remove(entries))
     }
 
-    /// Waits until the index is ready for readers. `false` if that takes too long: it is being made
-    /// again.
+    /// Waits until the index is ready for readers. `false` on timeout, which means that it is being
+    /// rebuilt.
     pub async fn is_ready(&self) -> bool {
         let archived = self.inner.archived.borrow().clone();
         let mut indexed = self.inner.indexed.subscribe();
@@ -146,7 +146,7 @@ impl ArchiveIndex {
         tokio::time::timeout(PATIENCE, near).await.is_ok()
     }
 
-    /// Finds messages without the store.
+    /// Finds messages by scanning the archive instead of using the store.
     fn look_through(
         &self,
         mark: Mark,
@@ -170,7 +170,7 @@ impl ArchiveIndex {
         Ok(found)
     }
 
-    /// Uses the store, and opens it if need be. One that is damaged is deleted, and made again.
+    /// Runs `work` on the store, opening it if needed. A corrupt store is deleted and rebuilt.
     fn with_store<T>(&self, work: impl Fn(&IndexStore) -> io::Result<T>) -> io::Result<T> {
         let slot = self.inner.store.read();
         let slot = slot.unwrap_or_else(PoisonError::into_inner);
@@ -205,7 +205,8 @@ impl ArchiveIndex {
         Ok(())
     }
 
-    /// Closes the store until it is needed. It takes no writes after one that failed.
+    /// Closes the store so that its next use reopens it: fjall accepts no writes after a failed
+    /// one.
     fn open_again(&self) {
         let mut slot = self.slot();
         if matches!(*slot, Slot::Open(_)) {
@@ -214,7 +215,7 @@ impl ArchiveIndex {
         }
     }
 
-    /// Deletes the store. The indexer then begins with the first message.
+    /// Deletes the store. The indexer then starts from the first message.
     fn make_again(&self) -> io::Result<()> {
         let mut slot = self.slot();
         if matches!(*slot, Slot::Open(_)) {

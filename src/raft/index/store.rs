@@ -1,7 +1,7 @@
-//! The files of the index: for each mark, the numbers of the messages that have it.
+//! The on-disk index: for each index key, the numbers of the messages that have it.
 //!
-//! Marks come in random order, and sled would need many times the memory for them. So they are in a
-//! log-structured store of their own: fjall.
+//! Index keys arrive in random order, for which sled would need many times the memory. They are
+//! therefore kept in a separate LSM tree, fjall.
 
 use std::error::Error;
 use std::fs::{self, OpenOptions};
@@ -23,22 +23,23 @@ use crate::state::Mark;
 
 const STORE: &str = "marks";
 
-/// Memory for blocks that were read, in bytes.
+/// The block cache size, in bytes.
 const CACHE: u64 = 16 << 20;
-/// Memory for marks that are not in a sorted file yet, in bytes. There can be five such buffers.
-/// With smaller ones, fjall merges its files so often that it takes most of the time.
+/// The memtable size, in bytes. There can be five memtables. With smaller ones, fjall spends most
+/// of its time on compaction.
 const BUFFER: u64 = 16 << 20;
-/// The least that fjall accepts, in bytes.
+/// The minimum that fjall accepts, in bytes.
 const JOURNALS: u64 = 64 << 20;
 const OPEN_FILES: usize = 100;
-/// One merges files, and the other one empties full buffers meanwhile. If one did both, the buffers
-/// would grow for as long as it merges.
+/// One thread compacts while the other flushes memtables. With a single thread, memtables would
+/// grow for as long as a compaction runs.
 const WORKERS: usize = 2;
 
-/// A store that could not be opened so often is deleted, for fjall may panic when it is damaged.
+/// The store is deleted after this many unfinished attempts to open it, because fjall may panic on
+/// a corrupt one.
 const ATTEMPTS: u64 = 3;
 
-/// The key of the [`Position`]. All others are a mark and a number.
+/// The key of the [`Position`]. All other keys are an index key followed by a message number.
 const POSITION: [u8; 1] = [0xFF];
 const MARK: usize = size_of::<Mark>();
 
@@ -47,11 +48,11 @@ const MARK: usize = size_of::<Mark>();
 pub struct Position {
     /// The number of the first message that is not in the index.
     pub next: u64,
-    /// The checksum of the one before it. It differs if the archive has another history.
+    /// The checksum of the message before it. It differs if the archive has a different history.
     pub checksum: u32,
 }
 
-/// See the module.
+/// The fjall database that holds the index.
 pub struct IndexStore {
     db: Database,
     marks: Keyspace,
@@ -59,7 +60,7 @@ pub struct IndexStore {
 }
 
 impl IndexStore {
-    /// Opens the index in `dir`. One that is damaged is replaced by an empty one. Blocks.
+    /// Opens the index in `dir`, replacing a corrupt one with an empty one. Blocks.
     ///
     /// # Errors
     /// The disk failed or is full, too many files are open, or the index is open already.
@@ -83,7 +84,7 @@ impl IndexStore {
         }
         let opened = match open_store(dir) {
             Err(error) if !will_pass(&error) => {
-                tracing::warn!(%error, "the index of the archive is damaged and made again");
+                tracing::warn!(%error, "the archive index is damaged and is being rebuilt");
                 Self::delete(dir)?;
                 open_store(dir)
             }
@@ -104,10 +105,10 @@ impl IndexStore {
         }
     }
 
-    /// How far it goes.
+    /// How far the archive is indexed.
     ///
     /// # Errors
-    /// The disk failed, or the index is damaged.
+    /// The disk failed, or the index is corrupt.
     pub fn position(&self) -> io::Result<Position> {
         let Some(stored) = self.marks.get(POSITION).map_err(failed)? else {
             return Ok(Position::default());
@@ -120,7 +121,7 @@ impl IndexStore {
         })
     }
 
-    /// Adds messages, and notes how far the index goes with them.
+    /// Adds entries and stores the new position in the same batch.
     ///
     /// # Errors
     /// The disk failed.
@@ -147,10 +148,10 @@ impl IndexStore {
         batch.commit().map_err(failed)
     }
 
-    /// The first `limit` messages with this mark in the given order, of those in `ids`.
+    /// The first `limit` messages in `ids` that have this index key, in the given order.
     ///
     /// # Errors
-    /// The disk failed, or the index is damaged.
+    /// The disk failed, or the index is corrupt.
     pub fn find(
         &self,
         mark: Mark,
@@ -169,7 +170,7 @@ impl IndexStore {
         }
     }
 
-    /// Forgets all messages before `first`, whenever their part of the index is written anew.
+    /// Lets compaction drop the entries of all messages before `first`.
     pub fn forget_before(&self, first: u64) {
         self.first.store(first, Ordering::Relaxed);
     }
@@ -186,7 +187,7 @@ fn open_store(dir: &Path) -> io::Result<IndexStore> {
         .with_compaction_filter_factories(Arc::new(move |_| Some(Arc::clone(&purge) as _)))
         .open()
         .map_err(failed)?;
-    // Filters only help to find single keys.
+    // Bloom filters only help point lookups.
     let options = || {
         KeyspaceCreateOptions::default()
             .max_memtable_size(BUFFER)
@@ -225,8 +226,8 @@ fn failed(error: fjall::Error) -> io::Error {
     }
 }
 
-/// Whether an error comes from the state of this machine, such as a full disk. Then the index is as
-/// good as before, and is opened again later.
+/// Whether an error is caused by the machine's state, such as a full disk. The index is then intact
+/// and is reopened later.
 pub(super) fn will_pass(error: &io::Error) -> bool {
     let too_many_files = [Errno::MFILE, Errno::NFILE].map(Errno::raw_os_error);
     let is_passing = matches!(
@@ -243,7 +244,7 @@ pub(super) fn will_pass(error: &io::Error) -> bool {
     is_passing || code.is_some_and(|code| too_many_files.contains(&code))
 }
 
-/// Drops purged messages while fjall merges its files.
+/// A compaction filter that drops the entries of purged messages.
 struct Purge(Arc<AtomicU64>);
 
 struct PurgeBefore(u64);

@@ -1,4 +1,4 @@
-//! The index against a plain search, and after everything that can happen to its files.
+//! Compares the index with a linear scan, also after its files were lost or corrupted.
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
@@ -22,7 +22,7 @@ struct Archive {
     ledgers: Ledgers,
     index: ArchiveIndex,
     indexer: JoinHandle<()>,
-    /// The marks of each message, from number 1 on.
+    /// The index keys of each message, starting at number 1.
     marks: Vec<Vec<Mark>>,
 }
 
@@ -58,7 +58,7 @@ impl Archive {
         self.marks
     }
 
-    /// Archives messages with a few of ten marks.
+    /// Archives messages that each have a few of ten index keys.
     async fn add(&mut self, messages: u64, dice: &mut Dice) {
         let mut puts = Vec::new();
         for _ in 0..messages {
@@ -77,7 +77,7 @@ impl Archive {
         self.index.set_archived(first..self.marks.len() as u64 + 1);
     }
 
-    /// Waits until only a group that is not full is missing.
+    /// Waits until less than one batch is unindexed.
     async fn wait_for_indexer(&self) {
         let archived = self.index.archived().borrow().clone();
         let mut indexed = self.index.inner.indexed.subscribe();
@@ -89,7 +89,7 @@ impl Archive {
         caught_up.await.unwrap().unwrap();
     }
 
-    /// Compares random searches with the plain list.
+    /// Compares random searches with a linear scan.
     fn check(&self, dice: &mut Dice) {
         let archived = self.index.archived().borrow().clone();
         for _ in 0..200 {
@@ -137,7 +137,7 @@ async fn an_archive_of_few_messages_needs_no_files() {
     assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
 }
 
-/// Damages the files of a closed index. Then it must be as good as before.
+/// Damages the files of a closed index and checks that it recovers.
 async fn survives(damage: impl Fn(&Path)) {
     let (disk, dir) = (MemoryDisk::new(), tempfile::tempdir().unwrap());
     let mut dice = Dice(3);
@@ -262,7 +262,7 @@ async fn erased_messages_leave_the_disk_and_the_index() {
         archive.writer.clone(),
         given_up.messages.subscribe(),
     )));
-    // The last ones are not in the index yet.
+    // The last ones are not indexed yet.
     let erased: Vec<u64> = (1..400).chain([700]).chain(1000..1201).collect();
     let messages = Erased::of(&erased);
     given_up
@@ -278,7 +278,7 @@ async fn erased_messages_leave_the_disk_and_the_index() {
     for id in erased {
         archive.marks[usize::try_from(id).unwrap() - 1].clear();
     }
-    // What is erased of the newest messages is no end of the work.
+    // Indexing continues past an erased tail.
     archive.index.set_archived(1..1201);
     archive.add(600, &mut dice).await;
     archive.wait_for_indexer().await;
@@ -305,7 +305,7 @@ fn an_index_that_never_opens_is_deleted() {
     store.add(&[(mark(1), 6)], end).unwrap();
     drop(store);
     assert_eq!(position(dir.path()), 7);
-    // As if the process had ended three times while it opened the store.
+    // As if the process had crashed three times while opening the store.
     fs::write(dir.path().join("attempts"), "...").unwrap();
     assert_eq!(position(dir.path()), 0);
 }

@@ -23,17 +23,17 @@ impl Default for CacheLimits {
     }
 }
 
-/// The end of the log. The oldest entries leave it when it is full, but never before the engine has
-/// them.
+/// The tail of the log. When the cache is full its oldest entries are evicted, but never before the
+/// engine has them.
 #[derive(Debug)]
 pub struct EntryCache {
     entries: VecDeque<Entry>,
-    /// Index of the first cached entry, or of the next one to come.
+    /// Index of the first cached entry, or of the next entry if the cache is empty.
     start: u64,
     bytes: usize,
     /// Entries below this index can be read from the engine.
     written: u64,
-    /// How often the log has got another end.
+    /// How many times the log has been truncated.
     truncations: u64,
     limits: CacheLimits,
 }
@@ -55,7 +55,7 @@ impl EntryCache {
         self.limits
     }
 
-    /// Index of the first cached entry, or of the next one to come.
+    /// Index of the first cached entry, or of the next entry if the cache is empty.
     pub fn start(&self) -> u64 {
         self.start
     }
@@ -73,8 +73,9 @@ impl EntryCache {
         self.truncations
     }
 
-    /// Notes that the engine has all entries below `end`, and removes the oldest ones if the cache
-    /// is full. If the log was truncated since they were added, others may have their indexes by now.
+    /// Records that the engine has all entries below `end`, and evicts the oldest ones if the cache
+    /// is full. `end` is ignored if the log was truncated since they were added, because other
+    /// entries may have their indexes by now.
     pub fn set_written(&mut self, end: u64, truncations: u64) {
         if truncations == self.truncations {
             self.written = self.written.max(end);
@@ -107,7 +108,7 @@ impl EntryCache {
         self.written = self.written.max(first);
     }
 
-    /// The cached entries of `range`, until they have more than `max_bytes`; at least one.
+    /// The cached entries in `range`, up to `max_bytes` but at least one.
     pub fn get(&self, range: Range<u64>, max_bytes: usize) -> Vec<Entry> {
         let mut left = max_bytes;
         let from = usize::try_from(range.start.saturating_sub(self.start)).unwrap_or(usize::MAX);

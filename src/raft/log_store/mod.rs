@@ -1,8 +1,8 @@
 //! openraft's log storage: the vote, the log entries, and how far they are committed and purged.
 //!
-//! Everything that must be durable goes through the writer's one queue. So a vote and an entry can
-//! never change their order on disk. The newest entries are also in memory, where replication and
-//! apply find them.
+//! Everything that must be durable goes through the writer's single queue, so a vote and an entry
+//! are never reordered on disk. The newest entries are also cached in memory, for replication and
+//! apply.
 
 mod entry_cache;
 mod purger;
@@ -41,7 +41,7 @@ struct Shared {
     purger: Purger,
 }
 
-/// What can be said about the log without reading the disk. It has the entries `first..next`.
+/// The in-memory state of the log, which holds the entries `first..next`.
 struct Log {
     vote: Option<Vote>,
     committed: Option<LogId>,
@@ -80,8 +80,8 @@ impl LogStore {
         })
     }
 
-    /// The newest committed entry, which the log of this leader must contain. `None` for a leader
-    /// that has been deposed: it may lack entries that were committed since.
+    /// The newest committed entry, which this leader's log must contain. `None` for a deposed
+    /// leader, which may lack entries that were committed since.
     pub fn required_of(&self, leader: &Vote) -> Option<LogId> {
         let log = self.log();
         let committed = log.committed.max(log.purged)?;
@@ -192,8 +192,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         Ok(())
     }
 
-    /// Becomes durable with the next sync. If the newest value is lost, the node only applies fewer
-    /// entries at start.
+    /// Becomes durable with the next sync. If the newest value is lost, the node merely applies
+    /// fewer entries at startup.
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         self.log_mut().committed = committed;
         let op = match committed {

@@ -17,9 +17,9 @@ pub struct Purger {
 /// The keys to delete.
 #[derive(Clone, Debug)]
 struct Purged {
-    /// Everything below this key,
+    /// The exclusive upper bound.
     end: u64,
-    /// except these, which were never written: a snapshot took their place.
+    /// Keys to skip, which were never written because a snapshot replaced them.
     gap: Range<u64>,
 }
 
@@ -81,7 +81,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 
-    /// A writer with so many log entries, and a reader.
+    /// A writer whose log has `entries` entries, and a reader.
     async fn filled(entries: u64) -> (Writer, Arc<dyn LedgerReader>) {
         let engine = MemoryDisk::new().open().unwrap();
         let reader = engine.reader();
@@ -130,7 +130,7 @@ mod tests {
         wait_for_first(&*reader, 2001).await;
     }
 
-    /// A snapshot was installed, so the log continues far behind its old end.
+    /// A snapshot was installed, so the log continues far beyond its old end.
     #[tokio::test]
     async fn a_gap_between_purged_entries_is_skipped() {
         let (writer, reader) = filled(10).await;

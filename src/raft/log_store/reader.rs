@@ -17,10 +17,10 @@ use crate::raft::types::{Entry, TypeConfig, Vote};
 /// How many entries are read from the engine at a time.
 const STEP: usize = 256;
 
-/// The size of one portion of a long read, in bytes.
+/// The size of one chunk of a long read, in bytes.
 const PORTION: usize = 4 * 1024 * 1024;
 
-/// A read whose cached part is done.
+/// A read whose cached part has been fetched.
 struct Lookup {
     /// The indexes to read from the engine.
     older: Range<u64>,
@@ -50,8 +50,7 @@ impl LogStore {
         }
     }
 
-    /// The entries of `range`, until they have more than `max_bytes`; at least one if there are
-    /// any.
+    /// The entries in `range`, up to `max_bytes` but at least one if there are any.
     async fn read(&self, range: Range<u64>, max_bytes: usize) -> io::Result<Vec<Entry>> {
         loop {
             let Lookup { older, newer } = self.look_up(&range, max_bytes);
@@ -157,7 +156,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
         self.read(start..end, PORTION).await
     }
 
-    /// Reads in portions, so a long log is never in memory as a whole.
+    /// Reads in chunks, so a long log is never in memory as a whole.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,

@@ -1,4 +1,4 @@
-//! Reads the log at start. A damaged or incomplete log is refused and never repaired.
+//! Reads the log at startup. A corrupt or incomplete log is rejected, never repaired.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -51,7 +51,7 @@ impl RecoveredLog {
     /// Reads the whole log. Blocks.
     ///
     /// # Errors
-    /// The disk failed, or the log is damaged.
+    /// The disk failed, or the log is corrupt.
     pub fn read(engine: &dyn LedgerReader, limits: CacheLimits) -> io::Result<Self> {
         let get = |key| engine.get(Space::Meta, key);
         let position = |key| -> io::Result<Option<LogId>> {
@@ -149,8 +149,8 @@ impl RecoveredLog {
 }
 
 impl Log {
-    /// Reads all entries. The engine verifies their checksums. Only the newest are decoded, for the
-    /// cache: to decode a gibibyte of entries would take most of the time of a start.
+    /// Reads all entries; the engine verifies their checksums. Only the newest are decoded, for the
+    /// cache: decoding a gibibyte of entries would dominate the startup time.
     fn load(&mut self, engine: &dyn LedgerReader) -> io::Result<Vec<LogPart>> {
         let (mut newest, mut newest_bytes) = (VecDeque::new(), 0);
         let (mut parts, mut part_bytes) = (Vec::new(), 0);

@@ -32,7 +32,7 @@ type Client = RaftClient<Channel>;
 type Error = RPCError<TypeConfig>;
 type Appended<'s> = BoxStream<'s, Result<StreamAppendResult<TypeConfig>, Error>>;
 
-/// See the module.
+/// Implements [`RaftNetworkV2`] over gRPC.
 pub struct RaftConnection {
     target: Option<Target>,
 }
@@ -51,11 +51,11 @@ impl RaftConnection {
 
     fn target(&self) -> Result<&Target, Error> {
         let standalone =
-            || RPCError::Unreachable(Unreachable::from_string("this node stands alone"));
+            || RPCError::Unreachable(Unreachable::from_string("this node is standalone"));
         self.target.as_ref().ok_or_else(standalone)
     }
 
-    /// Sends one request and reads its answer.
+    /// Makes a unary call and decodes its response.
     async fn call<A, T, F>(
         &self,
         option: &RPCOption,
@@ -72,8 +72,8 @@ impl RaftConnection {
 }
 
 impl Target {
-    /// The answer to `call`, if it comes in time. A node that does not answer may have reported a
-    /// wrong address.
+    /// Awaits `call` with a timeout. If the node is unreachable, its reported address is dropped,
+    /// since that may be wrong.
     async fn within<T>(
         &self,
         limit: Duration,
@@ -82,7 +82,7 @@ impl Target {
         let answer = match timeout(limit, call).await {
             Ok(answer) => answer.map_err(|status| failed(&status)),
             Err(_) => Err(RPCError::Unreachable(Unreachable::from_string(
-                "no answer in time",
+                "the request timed out",
             ))),
         };
         if let Err(RPCError::Unreachable(_)) = &answer {
@@ -92,7 +92,7 @@ impl Target {
     }
 }
 
-/// openraft waits before it tries an unreachable node again. It repeats other failed requests soon.
+/// openraft backs off before retrying an unreachable node, and retries other failures promptly.
 fn failed(status: &Status) -> Error {
     match status.code() {
         Code::Unavailable | Code::Unknown | Code::Cancelled => {
@@ -116,15 +116,14 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
         let answer = answers
             .next()
             .await
-            .unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no answer"))))?;
+            .unwrap_or_else(|| Err(RPCError::Network(NetworkError::from_string("no response"))))?;
         Ok(answer.into())
     }
 
-    /// Sends requests as they come. Answers come back in their order.
+    /// Pipelines requests. Responses arrive in request order.
     ///
-    /// It awaits the first request before it connects. After a failure openraft delays that
-    /// request, not this call. If the call connected at once, it would fail and be repeated without
-    /// a pause.
+    /// Awaits the first request before connecting, because after a failure openraft delays that
+    /// request, not this call. Connecting immediately would fail and be retried without backoff.
     fn stream_append<'s, S>(
         &'s mut self,
         mut requests: S,
@@ -207,13 +206,13 @@ impl RaftNetworkV2<TypeConfig> for RaftConnection {
             closed = cancel => Err(StreamingError::Closed(closed)),
             sent = sending => match sent {
                 Ok(answer) => answer.map_err(|status| failed(&status).into()),
-                Err(_) => Err(Unreachable::from_string("the snapshot did not get there in time").into()),
+                Err(_) => Err(Unreachable::from_string("the snapshot transfer timed out").into()),
             },
         }
     }
 }
 
-/// The error if a request could not be encoded.
+/// Receives the error if a request could not be encoded.
 type EncodeError = oneshot::Receiver<io::Error>;
 
 /// Encodes requests for the wire, until one of them fails.
@@ -235,7 +234,7 @@ fn encode(
     (outgoing, receiver)
 }
 
-/// Ends the answers with the error, if there is one.
+/// Ends the response stream with the encoding error, if there is one.
 fn error_at_end(
     error: EncodeError,
 ) -> impl Stream<Item = Result<StreamAppendResult<TypeConfig>, Error>> + Send {

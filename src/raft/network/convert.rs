@@ -71,7 +71,7 @@ pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> io::Result<wire::Ap
     })
 }
 
-/// The entries follow the previous one without a gap, so their indexes are not sent.
+/// The entries directly follow `previous`, so their indexes are not sent.
 pub fn from_append(
     request: wire::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {

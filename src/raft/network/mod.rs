@@ -1,4 +1,4 @@
-//! Sends Raft's requests to the other nodes.
+//! The client side of Raft RPCs.
 //!
 //! There are three connections to each node, so that neither log entries nor a snapshot can delay a
 //! heartbeat.
@@ -25,8 +25,8 @@ use crate::state::messages::Erased;
 use crate::wire::raft::raft_client::RaftClient;
 use crate::wire::{Dialer, Name, NodeName};
 
-/// The largest message in bytes. A batch of entries has at most 4 MiB, but a single entry may have
-/// more.
+/// Maximum message size in bytes. A batch of entries is at most 4 MiB, but a single entry may be
+/// larger.
 pub const MAX_MESSAGE: usize = 64 * 1024 * 1024;
 
 /// What a connection is used for.
@@ -38,7 +38,7 @@ enum Purpose {
     Snapshot,
 }
 
-/// Makes connections to the other nodes. A standalone node has none.
+/// Creates connections to the other nodes. A standalone node has none.
 #[derive(Clone, Default)]
 pub struct Network {
     channels: Option<Arc<Channels>>,
@@ -59,7 +59,7 @@ impl Network {
         Self::default()
     }
 
-    /// `ledgers` are sent together with snapshots: their new records, and the `retracted` ones again.
+    /// Snapshots are accompanied by the tables' new records, and by the `retracted` ones again.
     pub fn new(
         cluster: Uuid,
         dialer: Dialer,

@@ -1,8 +1,8 @@
-//! Sends a snapshot to another node: the file, then the ledger records that the other node lacks,
-//! including the tombstones of messages that it may still have.
+//! Sends a snapshot to another node: the file, then the table records that the other node lacks,
+//! including tombstones for messages that it may still have.
 //!
-//! The receiver refuses a snapshot that does not arrive whole. A pause follows each part, because
-//! this node also serves clients.
+//! The receiver rejects an incomplete snapshot. Sending is throttled, because this node also serves
+//! clients.
 
 use std::io::{self, Read};
 use std::sync::Arc;
@@ -29,11 +29,11 @@ use crate::wire::raft::{
 
 /// The size of one part of the file, in bytes.
 const FILE_PART: usize = 512 * 1024;
-/// The size of one part of ledger records, in bytes, unless a single record has more.
+/// The size of one part of table records, in bytes, unless a single record is larger.
 const RECORDS_PART: usize = 64 * 1024;
-/// How many ledger records are read at a time.
+/// How many table records are read at a time.
 const STEP: usize = 128;
-/// How many parts wait to be sent.
+/// How many parts may wait to be sent.
 const QUEUE: usize = 1;
 /// The pause after each part, as a multiple of the time it took.
 const PAUSE_FACTOR: u32 = 4;
@@ -116,7 +116,7 @@ fn send_file(file: &SnapshotFile, sender: &mut PartSender) -> io::Result<()> {
     }
 }
 
-/// Sends the records of a ledger from the key `from` on.
+/// Sends a table's records, starting at the key `from`.
 fn send_ledger(
     ledgers: &dyn LedgerReader,
     space: Space,

@@ -11,7 +11,7 @@ use crate::raft::entry_info::EntryInfo;
 use crate::raft::storage::{Order, Space};
 use crate::raft::types::Entry;
 
-/// How many entries are in memory at a time. One can have many megabytes.
+/// How many entries are in memory at a time. An entry can be many megabytes.
 const STEP: usize = 16;
 
 impl StoppedNode {
@@ -32,10 +32,10 @@ impl StoppedNode {
         Crash::read(&self.dir)
     }
 
-    /// Describes those of the entries that are in the log. Blocks.
+    /// Describes the entries in `indexes` that are still in the log. Blocks.
     ///
     /// # Errors
-    /// The disk failed, or the log is damaged.
+    /// The disk failed, or the log is corrupt.
     pub fn describe(&self, indexes: Range<u64>) -> Result<Vec<EntryInfo>, OpenError> {
         let mut described = Vec::new();
         self.each_entry(indexes, |entry| {

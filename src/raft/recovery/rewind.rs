@@ -1,8 +1,8 @@
-//! Takes the ledgers of a stopped node back to just before a log entry.
+//! Rewinds the tables of a stopped node to just before a log entry.
 //!
-//! A node may have written ledger records for an entry that is now skipped, and for later ones.
-//! Replaying the log without the entry numbers those records differently, so they are deleted
-//! first. Records that the node has deleted cannot be brought back.
+//! A node may have written table records for the entry being skipped, and for later ones. Replaying
+//! the log without the entry numbers those records differently, so they are deleted first. Records
+//! that the node has deleted cannot be brought back.
 
 use std::io;
 use std::ops::Range;

@@ -27,7 +27,7 @@ pub struct SkipPlan {
     pub index: u64,
     /// The entry and its retries. Empty if this node has not received the entry, or has skipped it.
     pub entries: Vec<EntryInfo>,
-    /// The log has been changed by an earlier run of the command.
+    /// Whether an earlier run of the command has already changed the log.
     pub is_done: bool,
     blanked: Vec<LogId>,
     ledger_deletions: Vec<Op>,
@@ -94,7 +94,7 @@ impl StoppedNode {
             return refuse("a newer release has written it; run that release");
         }
         self.find_with_retries(&mut plan).map_err(disk)?;
-        // The commit index reaches the disk before the ledger writes of the entries up to it.
+        // The commit index reaches the disk before the table writes of the entries up to it.
         if self.committed() >= Some(index) {
             let Some(deletions) = self.rewind_ledgers(index, &plan.blanked).map_err(disk)? else {
                 return refuse(&format!(
@@ -124,7 +124,7 @@ impl StoppedNode {
         })
     }
 
-    /// Carries out the plan and returns the new cluster id. An interrupted run is completed.
+    /// Executes the plan and returns the new cluster id. Completes an interrupted run.
     ///
     /// # Errors
     /// The disk failed.
@@ -138,7 +138,7 @@ impl StoppedNode {
         Ok(identity.cluster_id)
     }
 
-    /// Changes the log, the ledgers and the identity in the log in one atomic batch.
+    /// Changes the log, the tables and the identity stored in the log in one atomic batch.
     async fn blank_entries(&self, plan: SkipPlan) -> io::Result<Identity> {
         if plan.is_done {
             return Ok(self.identity().clone());

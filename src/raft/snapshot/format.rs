@@ -1,4 +1,4 @@
-//! The bytes of a snapshot file.
+//! The snapshot file format.
 //!
 //! ```text
 //! "HRTHSNAP" · format u16 · head length u32 · head (last entry, membership) · crc32 of the head
@@ -7,11 +7,12 @@
 //! trailer:  0 · chunks u64 · records u64 · bytes u64 · SHA-256 of everything before
 //! ```
 //!
-//! Numbers are big endian. A file without a trailer was cut short, and the digest covers every byte
-//! before it. A record of more than 256 MiB continues in the following chunks; any other is within one.
+//! Numbers are big endian. A file without a trailer is truncated, and the digest covers every byte
+//! before it. A record larger than 256 MiB continues in the following chunks; any other record lies
+//! within one chunk.
 //!
-//! LZ4, because a snapshot should be written quickly, and because the compressor is small and pure
-//! Rust.
+//! LZ4 is used because snapshots should be written quickly, and because the compressor is small and
+//! pure Rust.
 
 use std::io::{self, BufWriter, Read, Write};
 
@@ -32,7 +33,7 @@ const CHUNK_BYTES: usize = 256 * 1024;
 /// A longer record is split between chunks. Releases before format 3 can neither write nor read one.
 const LARGEST_UNSPLIT: usize = if cfg!(test) { 4 << 20 } else { 256 << 20 };
 
-/// The largest head and chunk in bytes. A larger length is damage.
+/// Maximum sizes of the header and of a chunk, in bytes. A larger length means corruption.
 const LARGEST_HEAD: usize = 1024 * 1024;
 const LARGEST_CHUNK: usize = LARGEST_UNSPLIT + CHUNK_BYTES + 16;
 
@@ -53,7 +54,7 @@ pub struct SnapshotWriter<W: Write> {
 }
 
 impl<W: Write> SnapshotWriter<W> {
-    /// Begins a file with its head.
+    /// Starts a file by writing its header.
     ///
     /// # Errors
     /// The disk failed.
@@ -78,7 +79,7 @@ impl<W: Write> SnapshotWriter<W> {
     /// Adds a record.
     ///
     /// # Errors
-    /// The disk failed, or the record has 4 GiB, which the limits of the state rule out.
+    /// The disk failed, or the record is 4 GiB or larger, which the state's limits rule out.
     pub fn push(&mut self, collection: u8, record: &[u8]) -> io::Result<()> {
         self.chunk.push(collection);
         self.chunk
@@ -143,10 +144,10 @@ pub struct SnapshotReader<R: Read> {
 }
 
 impl<R: Read> SnapshotReader<R> {
-    /// Reads the head.
+    /// Reads the header.
     ///
     /// # Errors
-    /// The disk failed, or the file is not a snapshot, is damaged, or has a newer format.
+    /// The disk failed, or the file is not a snapshot, is corrupt, or has a newer format.
     pub fn open(input: R) -> io::Result<Self> {
         let mut input = Hashing {
             inner: input,
@@ -164,7 +165,7 @@ impl<R: Read> SnapshotReader<R> {
         let head = input.block(LARGEST_HEAD)?;
         if u32::from_be_bytes(input.array()?) != crc32fast::hash(&head) {
             return Err(damaged(
-                "the head of a snapshot does not match its checksum",
+                "the header of a snapshot does not match its checksum",
             ));
         }
         let meta = codec::decode_meta(&head)?;
@@ -220,7 +221,7 @@ impl<R: Read> SnapshotReader<R> {
         let packed = self.input.block(LARGEST_CHUNK)?;
         let chunk = lz4_flex::block::decompress(&packed, raw).map_err(damaged)?;
         if chunk.len() != raw {
-            return Err(damaged("a chunk is not as long as it says"));
+            return Err(damaged("a chunk does not have its declared length"));
         }
         self.counts.chunks += 1;
         self.chunk = io::Cursor::new(chunk);
@@ -239,7 +240,7 @@ impl<R: Read> SnapshotReader<R> {
             return Err(damaged("a snapshot does not match its digest"));
         }
         if counts != self.counts {
-            return Err(damaged("a snapshot does not hold what it counts"));
+            return Err(damaged("a snapshot does not match the counts in its trailer"));
         }
         if self.input.inner.read(&mut [0])? != 0 {
             return Err(damaged("a snapshot has bytes after its end"));
@@ -265,7 +266,7 @@ impl<R: Read> Iterator for SnapshotReader<R> {
 /// Reads a whole snapshot file to check it.
 ///
 /// # Errors
-/// The disk failed, or the snapshot is damaged.
+/// The disk failed, or the snapshot is corrupt.
 pub fn verify(input: impl Read) -> io::Result<(SnapshotMeta, Counts)> {
     let mut reader = SnapshotReader::open(input)?;
     for record in &mut reader {
@@ -294,13 +295,13 @@ fn block(input: &mut impl Read, max: usize) -> io::Result<Vec<u8>> {
     if bytes.len() == length {
         Ok(bytes)
     } else {
-        Err(damaged("a snapshot ends too soon"))
+        Err(damaged("the snapshot is truncated"))
     }
 }
 
 fn cut_short(error: io::Error) -> io::Error {
     if error.kind() == io::ErrorKind::UnexpectedEof {
-        damaged("a snapshot ends too soon")
+        damaged("the snapshot is truncated")
     } else {
         error
     }

@@ -1,8 +1,8 @@
-//! The newest snapshot of the state, as a file.
+//! Stores the newest snapshot of the state as a file.
 //!
 //! The log is purged up to the snapshot, so the snapshot must never be lost. A new one is written
 //! to a temporary file, synced, and renamed ("published"). Only then are older ones deleted. At
-//! start the file is verified, and a damaged one is refused.
+//! startup the file is verified, and a corrupt one is rejected.
 //!
 //! ```text
 //! state ── write ──▶ UnpublishedSnapshot ── publish ──▶ StoredSnapshot ── send ──▶ SnapshotReceiver of another node
@@ -56,7 +56,7 @@ impl SnapshotFile {
         self.size
     }
 
-    /// The ledger records that another node sent with it.
+    /// The table records that another node sent with it.
     pub fn ledgers(&self) -> Option<&ReceivedLedgers> {
         self.ledgers.as_ref()
     }
@@ -70,12 +70,12 @@ impl SnapshotFile {
     /// Its records.
     ///
     /// # Errors
-    /// The disk failed, or the head is damaged.
+    /// The disk failed, or the header is corrupt.
     pub fn records(&self) -> io::Result<SnapshotReader<impl Read + Send + use<>>> {
         SnapshotReader::open(self.bytes())
     }
 
-    /// Reads the whole file. It must be intact and cover what `meta` says.
+    /// Reads the whole file and checks that it is intact and matches `meta`.
     fn verify(&self, meta: &SnapshotMeta) -> io::Result<()> {
         let (found, _) = format::verify(self.bytes()).map_err(|e| in_file(&self.path, &e))?;
         if found == *meta {
@@ -86,7 +86,7 @@ impl SnapshotFile {
     }
 }
 
-/// Reads a shared file from a position of its own.
+/// Reads a shared file with its own cursor.
 struct SharedFileReader {
     file: Arc<File>,
     position: u64,
@@ -125,7 +125,7 @@ pub struct SnapshotStore {
 #[derive(Debug, Default)]
 struct State {
     newest: Option<StoredSnapshot>,
-    /// Names the temporary files.
+    /// A counter for temporary file names.
     last_number: u64,
 }
 
@@ -133,7 +133,7 @@ impl SnapshotStore {
     /// Opens or creates the directory, deletes temporary files, and verifies the newest snapshot.
     ///
     /// # Errors
-    /// The disk failed, or the newest snapshot is damaged.
+    /// The disk failed, or the newest snapshot is corrupt.
     pub fn open(dir: &Path) -> io::Result<Self> {
         fs::create_dir_all(dir)?;
         for path in files(dir, TEMPORARY)? {
@@ -182,7 +182,7 @@ impl SnapshotStore {
     /// Verifies a snapshot from another node. Copies it only if it is not in this directory yet.
     ///
     /// # Errors
-    /// The disk failed, or the snapshot is damaged or does not cover what `meta` says.
+    /// The disk failed, or the snapshot is corrupt or does not match `meta`.
     pub fn import(
         &self,
         meta: &SnapshotMeta,
@@ -201,8 +201,8 @@ impl SnapshotStore {
         Ok(UnpublishedSnapshot { meta, path })
     }
 
-    /// Makes a snapshot durably the newest and deletes older ones. If there is a newer one already,
-    /// this one is deleted.
+    /// Durably makes a snapshot the newest and deletes older ones. If a newer one exists already,
+    /// this one is deleted instead.
     ///
     /// # Errors
     /// The disk failed.
@@ -283,7 +283,7 @@ fn files(dir: &Path, extension: &str) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Deletes a file. Another thread that publishes may have done so already.
+/// Deletes a file, unless a concurrent publish has already done so.
 fn delete(path: PathBuf) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),

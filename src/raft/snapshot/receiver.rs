@@ -1,4 +1,4 @@
-//! Receives a snapshot from another node: its file, and the ledger records that this node lacks.
+//! Receives a snapshot from another node: its file, and the table records that this node lacks.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -12,15 +12,15 @@ use super::{SnapshotFile, SnapshotStore};
 use crate::raft::storage::{Space, damaged};
 use crate::raft::types::SnapshotMeta;
 
-/// A sync is due after this many bytes. One sync at the end would keep a shared disk busy for long.
+/// Sync after this many bytes. A single sync at the end would stall a shared disk for a long time.
 const MAX_UNSYNCED: usize = 8 * 1024 * 1024;
 
-/// A snapshot that is coming in. Its methods block. If it is dropped before the end, its files are
+/// An incoming snapshot. Its methods block. If it is dropped before it is finished, its files are
 /// deleted.
 pub struct SnapshotReceiver {
     file: File,
     bytes_left: u64,
-    /// The ledger records, in the format of a snapshot.
+    /// The table records, in the snapshot file format.
     ledgers: SnapshotWriter<File>,
     ledgers_file: File,
     last_record: Option<(Space, u64)>,
@@ -28,7 +28,7 @@ pub struct SnapshotReceiver {
     paths: TemporaryFiles,
 }
 
-/// The snapshot's file and that of the ledgers. Deleted when dropped, unless they were renamed.
+/// The snapshot file and the table records file. Deleted on drop, unless they were renamed.
 #[derive(Debug)]
 struct TemporaryFiles([PathBuf; 2]);
 
@@ -40,7 +40,7 @@ impl Drop for TemporaryFiles {
     }
 }
 
-/// The ledger records that came with a snapshot.
+/// The table records that came with a snapshot.
 #[derive(Clone, Debug)]
 pub struct ReceivedLedgers {
     file: Arc<SnapshotFile>,
@@ -48,7 +48,7 @@ pub struct ReceivedLedgers {
 }
 
 impl SnapshotReceiver {
-    /// Begins to receive a snapshot file of `length` bytes.
+    /// Starts receiving a snapshot file of `length` bytes.
     ///
     /// # Errors
     /// The disk failed.
@@ -79,15 +79,15 @@ impl SnapshotReceiver {
         self.sync_after(part.len())
     }
 
-    /// Adds a ledger record. Records come in the order of their spaces and keys.
+    /// Adds a table record. Records must be ordered by keyspace and key.
     ///
     /// # Errors
-    /// The disk failed, or the record belongs to no ledger or is out of order.
+    /// The disk failed, or the record belongs to no table or is out of order.
     pub fn add_record(&mut self, space: u8, key: u64, value: &[u8]) -> io::Result<()> {
         let space = ledger_space(space)?;
         let last = self.last_record.replace((space, key));
         if last.is_some_and(|last| last >= (space, key)) {
-            return Err(damaged("the ledger records of a snapshot are not in order"));
+            return Err(damaged("the table records of a snapshot are not in order"));
         }
         let record = [&key.to_be_bytes(), value].concat();
         self.ledgers.push(space as u8, &record)?;
@@ -104,12 +104,11 @@ impl SnapshotReceiver {
         Ok(())
     }
 
-    /// Syncs and verifies the snapshot once all of it has come. The next step replaces the state
-    /// and must not fail.
+    /// Syncs and verifies the fully received snapshot. The next step replaces the state and must
+    /// not fail.
     ///
     /// # Errors
-    /// The disk failed, bytes are missing, or the snapshot is damaged or does not cover what `meta`
-    /// says.
+    /// The disk failed, bytes are missing, or the snapshot is corrupt or does not match `meta`.
     pub fn finish(self, meta: &SnapshotMeta) -> io::Result<SnapshotFile> {
         if self.bytes_left > 0 {
             return Err(damaged(format_args!(
@@ -134,10 +133,10 @@ impl SnapshotReceiver {
 }
 
 impl ReceivedLedgers {
-    /// The records, by space and key.
+    /// The records, ordered by keyspace and key.
     ///
     /// # Errors
-    /// The disk failed, or the file is damaged.
+    /// The disk failed, or the file is corrupt.
     pub fn records(
         &self,
     ) -> io::Result<impl Iterator<Item = io::Result<(Space, u64, Bytes)>> + Send + use<>> {
@@ -146,7 +145,7 @@ impl ReceivedLedgers {
             let (space, record) = record?;
             let (key, value) = record
                 .split_first_chunk::<8>()
-                .ok_or_else(|| damaged("a ledger record without a key"))?;
+                .ok_or_else(|| damaged("a table record without a key"))?;
             Ok((
                 ledger_space(space)?,
                 u64::from_be_bytes(*key),
@@ -156,11 +155,11 @@ impl ReceivedLedgers {
     }
 }
 
-/// The space with this number, if it is a ledger. No other space may be written by another node, or
-/// from a backup.
+/// The keyspace with this number, if it is a table. No other keyspace may be written by another
+/// node or from a backup.
 ///
 /// # Errors
-/// It is another space, or none.
+/// The number does not identify a table.
 pub fn ledger_space(number: u8) -> io::Result<Space> {
     [
         Space::Audit,
@@ -170,7 +169,7 @@ pub fn ledger_space(number: u8) -> io::Result<Space> {
     ]
     .into_iter()
     .find(|space| *space as u8 == number)
-    .ok_or_else(|| damaged("a record of no ledger"))
+    .ok_or_else(|| damaged("a record belongs to no table"))
 }
 
 #[cfg(test)]
@@ -234,7 +233,7 @@ mod tests {
         for space in [Space::Log as u8, Space::Meta as u8, 9] {
             let error = receiver.add_record(space, 1, b"vote").unwrap_err();
             assert!(
-                error.to_string().contains("a record of no ledger"),
+                error.to_string().contains("a record belongs to no table"),
                 "{error}"
             );
         }
@@ -254,7 +253,7 @@ mod tests {
         assert_eq!(
             fs::read_dir(dir.path()).unwrap().count(),
             0,
-            "nothing is left of them"
+            "no temporary files remain"
         );
     }
 }

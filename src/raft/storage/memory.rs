@@ -1,4 +1,4 @@
-//! A log engine in memory, for tests. It can lose power and fail at any write or sync.
+//! An in-memory log engine for tests. It can simulate power loss and fail any write or sync.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,7 +11,7 @@ use super::{Batch, LedgerReader, LogEngine, Op, Order, Space, closed, first_in_o
 
 type Records = BTreeMap<(Space, u64), Bytes>;
 
-/// The disk. It outlives an engine as a real disk outlives a process.
+/// A simulated disk. It outlives an engine as a real disk outlives a process.
 #[derive(Clone, Debug, Default)]
 pub struct MemoryDisk {
     inner: Arc<Mutex<Inner>>,
@@ -23,7 +23,7 @@ struct Inner {
     unsynced: Vec<Batch>,
     /// What readers see: `durable` with `unsynced` applied.
     visible: Records,
-    /// Counts the engines. Older ones get errors.
+    /// Identifies the current engine. Older ones get errors.
     generation: u64,
     open: bool,
     writes: u64,
@@ -40,7 +40,7 @@ impl MemoryDisk {
     /// Opens the only engine on this disk.
     ///
     /// # Errors
-    /// There is an open one.
+    /// An engine is already open.
     pub fn open(&self) -> io::Result<MemoryEngine> {
         let mut inner = self.lock();
         if inner.open {
@@ -56,8 +56,8 @@ impl MemoryDisk {
         })
     }
 
-    /// Loses power. What was synced stays, and so do the first `kept` batches after that. Older
-    /// engines and readers get errors.
+    /// Simulates power loss. Synced data survives, as do the first `kept` unsynced batches.
+    /// Existing engines and readers get errors.
     pub fn crash(&self, kept: usize) {
         let mut inner = self.lock();
         let unsynced = std::mem::take(&mut inner.unsynced);

@@ -1,7 +1,7 @@
-//! An ordered key-value store for the log, the ledgers and a few small records.
+//! An ordered key-value store for the log, the tables and a few small records.
 //!
-//! Raft needs atomic batches and a sync that it can trust. The trait [`LogEngine`] states exactly
-//! that, so that the engine below it can be replaced. One thread writes; any thread reads.
+//! Raft needs atomic batches and a reliable sync. The [`LogEngine`] trait specifies exactly that,
+//! so the underlying engine can be replaced. One thread writes; any thread may read.
 
 #[cfg(test)]
 mod memory;
@@ -21,7 +21,7 @@ use bytes::Bytes;
 /// The engine to open.
 #[derive(Clone, Debug)]
 pub enum Engine {
-    /// On disk, with a page cache of so many bytes.
+    /// On disk, with a page cache of `cache_bytes`.
     Sled { cache_bytes: u64 },
     #[cfg(test)]
     Memory(MemoryDisk),
@@ -50,10 +50,10 @@ impl Engine {
     }
 }
 
-/// A key space. All spaces share the batches and the sync of one store.
+/// A keyspace. All keyspaces share the batches and the sync of one store.
 ///
-/// Except in [`Space::Meta`], new keys usually follow the last one. An engine may therefore store
-/// neighbours in one record.
+/// Except in [`Space::Meta`], new keys usually follow the last one. An engine may therefore pack
+/// adjacent keys into one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Space {
@@ -61,18 +61,17 @@ pub enum Space {
     Log = 1,
     /// Small records under fixed keys, such as the vote. At most 4 KiB in total.
     Meta = 2,
-    /// The audit ledger.
+    /// The audit log.
     Audit = 3,
-    /// The archive of messages.
+    /// The message archive (MAM).
     Archive = 4,
-    /// Payloads of PubSub.
+    /// PubSub payloads.
     Payloads = 5,
-    /// The feed.
+    /// The change feed.
     Changes = 6,
 }
 
 impl Space {
-    /// All spaces.
     pub const ALL: [Self; 6] = [
         Self::Log,
         Self::Meta,
@@ -86,7 +85,7 @@ impl Space {
 /// One change to the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Op {
-    /// Stores `value` under `key` and replaces an older value.
+    /// Stores `value` under `key`, replacing any older value.
     Put {
         space: Space,
         key: u64,
@@ -98,7 +97,7 @@ pub enum Op {
     DeleteRange { space: Space, keys: Range<u64> },
 }
 
-/// Memory that a change takes besides its value, in bytes.
+/// The memory that an operation takes besides its value, in bytes.
 const OP_OVERHEAD: usize = 32;
 
 impl Op {
@@ -126,13 +125,13 @@ pub enum Order {
     Descending,
 }
 
-/// The store as its only writer sees it.
+/// The write interface of a store, used by a single thread.
 ///
 /// After the first error the state of the disk is unknown, so the caller must stop using the
 /// engine. In particular, a second `fsync` after a failed one proves nothing.
 pub trait LogEngine: Send + 'static {
-    /// Applies a batch: all of it or, after a crash, nothing. Readers see it at once. It is durable
-    /// only after [`LogEngine::sync`]. A large batch takes syncs of its own.
+    /// Applies a batch atomically, even across a crash. Readers see it immediately, but it is
+    /// durable only after [`LogEngine::sync`]. A large batch performs syncs of its own.
     ///
     /// # Errors
     /// The disk failed.
@@ -144,7 +143,7 @@ pub trait LogEngine: Send + 'static {
     /// The disk failed.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// How many bytes the next batch can have without a sync of its own.
+    /// How many bytes the next batch can have without needing a sync of its own.
     fn room(&self) -> usize {
         usize::MAX
     }
@@ -152,7 +151,7 @@ pub trait LogEngine: Send + 'static {
     /// A reader for any thread.
     fn reader(&self) -> Arc<dyn LedgerReader>;
 
-    /// Releases the files. Readers get errors from now on.
+    /// Releases the files. Readers get errors afterwards.
     fn close(&mut self);
 }
 
@@ -178,18 +177,18 @@ impl LogEngine for Box<dyn LogEngine> {
     }
 }
 
-/// Reads records from any thread while the writer goes on.
+/// Reads records from any thread, concurrently with the writer.
 pub trait LedgerReader: Send + Sync {
     /// The value of `key`.
     ///
     /// # Errors
-    /// The disk failed or the record is damaged.
+    /// The disk failed or the record is corrupt.
     fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>>;
 
     /// The first `limit` records of `keys` in the given order.
     ///
     /// # Errors
-    /// The disk failed or a record is damaged.
+    /// The disk failed or a record is corrupt.
     fn range(
         &self,
         space: Space,
@@ -199,7 +198,7 @@ pub trait LedgerReader: Send + Sync {
     ) -> io::Result<Vec<(u64, Bytes)>>;
 }
 
-/// The error for stored bytes that are not what was written.
+/// The error for corrupt stored data.
 pub fn damaged(what: impl std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("damaged store: {what}"))
 }

@@ -1,4 +1,4 @@
-//! Measures an archive of very many messages: the start, reading pages, and memory.
+//! Benchmark of a very large archive: startup time, page reads and memory.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -13,7 +13,6 @@ use crate::raft::writer::Writer;
 use crate::state::Mark;
 
 const CACHE: u64 = 64 << 20;
-/// Messages that a user sends.
 const EACH: u64 = 200;
 const PAGES: u64 = 4_000;
 const PAGE: usize = 50;
@@ -25,7 +24,7 @@ fn mark(user: u64, contact: u64) -> Mark {
     Mark(mark)
 }
 
-/// Memory of this process in MB.
+/// The resident memory of this process in MB.
 fn memory() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with("VmRSS"));
@@ -33,7 +32,7 @@ fn memory() -> u64 {
     kilobytes.parse::<u64>().unwrap() / 1024
 }
 
-/// Writes messages of 300 bytes, each between two of few friends.
+/// Writes messages of 300 bytes, each from a user to one of their few contacts.
 fn fill(engine: &mut SledEngine, messages: u64, together: u64, dice: &mut Dice) {
     let users = messages / EACH;
     for first in (1..=messages).step_by(usize::try_from(together).unwrap()) {
@@ -54,7 +53,7 @@ fn fill(engine: &mut SledEngine, messages: u64, together: u64, dice: &mut Dice) 
     engine.sync().unwrap();
 }
 
-/// The messages of one page, by a random user and from a random place on.
+/// Reads one page of a random user's messages from a random offset, and returns their count.
 fn page(ledgers: &Ledgers, index: &ArchiveIndex, messages: u64, dice: &mut Dice) -> usize {
     let start = 1 + dice.roll(messages);
     let own = mark(1 + dice.roll(messages / EACH), 0);
@@ -75,7 +74,7 @@ async fn an_archive_of_very_many_messages() {
         given.map_or(default, |text| text.parse::<u64>().unwrap())
     };
     let messages = number("HEARTH_ARCHIVE_MESSAGES", 1_000_000);
-    // Many are written together under load, and one at a time on a quiet server.
+    // Batches are large under load, and have one message on a quiet server.
     let together = number("HEARTH_ARCHIVE_TOGETHER", 500);
     let temporary = tempfile::tempdir().unwrap();
     // A second run in the same directory measures a restart.

@@ -1,4 +1,4 @@
-//! Backups of a node that goes on writing, and new nodes made of them.
+//! Backing up a node that keeps writing, and restoring new nodes from the backup.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,7 +27,7 @@ fn head(format: u8, index: u64) -> Head {
     }
 }
 
-/// A backup, and the state that it was made of. The node writes more while it is made.
+/// Returns a backup and the state it was taken from. The node writes more while it is taken.
 async fn back_up(started: &Started, format: u8) -> (Vec<u8>, Values) {
     let backup = started.node.backups().begin().unwrap();
     let state = started.replica.freeze();
@@ -137,7 +137,7 @@ fn a_directory_is_filled_whole_or_not_at_all() {
     ));
     assert!(!new.exists());
 
-    // What a killed restore has left is no obstacle, nor is what a new file system has.
+    // Leftovers of a killed restore and `lost+found` do not count as content.
     fs::create_dir_all(new.join("restoring/log")).unwrap();
     fs::create_dir_all(new.join("lost+found")).unwrap();
     restore(&new, 5, cut()).unwrap_err();

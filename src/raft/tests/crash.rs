@@ -1,5 +1,5 @@
-//! The log store on a disk that fails at any moment and then loses power, compared with a model of
-//! its promises.
+//! Model-based crash test: the log store runs on a disk that fails at an arbitrary point and then
+//! loses power.
 
 use std::sync::{Arc, Mutex};
 
@@ -59,7 +59,7 @@ pub async fn read_all(log: &LogStore, reader: &dyn LedgerReader) -> Model {
     }
 }
 
-/// A store under random use, with the model after each step.
+/// A store under random operations, with the model after each step.
 pub struct Run {
     stack: Stack,
     ledgers: Ledgers,
@@ -92,7 +92,7 @@ impl Run {
         }
     }
 
-    /// Does one random step. `false` once the store has failed.
+    /// Performs one random step. `false` once the store has failed.
     pub async fn step(&mut self, dice: &mut Dice) -> bool {
         let number = self.states.len();
         let ok = match dice.roll(10) {
@@ -268,8 +268,8 @@ impl Run {
     }
 }
 
-/// After the crash any number of unsynced batches may be there. The store must equal the model
-/// after one of its steps, and not an older one than was reported as durable.
+/// Any number of unsynced batches may survive the crash. The store must equal the model after some
+/// step, no earlier than the last one reported as durable.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_crash_loses_nothing_that_was_durable() {
     let dir = tempfile::tempdir().unwrap();
@@ -306,7 +306,7 @@ async fn a_crash_loses_nothing_that_was_durable() {
             let found = read_all(&again.log, &*again.reader).await;
             assert!(
                 states[durable..].contains(&found),
-                "seed {seed} nth {nth}: found {found:?}\nwhich is no state since the last durable one, {:?}",
+                "seed {seed} nth {nth}: found {found:?}\nwhich matches no state since the last durable one, {:?}",
                 states[durable]
             );
         }

@@ -1,4 +1,4 @@
-//! sled's file is replaced while the store is written and read.
+//! Replacing sled's file while the store is being written and read.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -9,10 +9,10 @@ use super::Dice;
 use super::sled::{CACHE, copy, everything, put, write};
 use crate::raft::storage::{Batch, LogEngine, MemoryDisk, Op, SledEngine, Space};
 
-/// How many records of the archive are there from the beginning: several steps of a copy.
+/// The initial number of archive records: enough for several copy steps.
 const ARCHIVED: u64 = 1000;
 
-/// A store, and one in memory that gets the same batches.
+/// A store, and an in-memory model that gets the same batches.
 struct Store<'a> {
     dir: &'a Path,
     engine: SledEngine,
@@ -41,11 +41,11 @@ impl<'a> Store<'a> {
         write(&mut self.engine, ops);
     }
 
-    /// Appends, purges, and changes records anywhere but the first of the archive.
+    /// Appends, purges, and changes any record except the first of the archive.
     fn write_until(&mut self, is_done: impl Fn() -> bool) {
         while !is_done() {
             let next = self.next;
-            assert!(next < 20_000, "it does not happen");
+            assert!(next < 20_000, "the condition was never met");
             self.next += 1;
             self.write(vec![
                 put(Space::Log, next, vec![1; 60_000]),
@@ -153,7 +153,7 @@ fn a_start_completes_or_undoes_a_replacement() {
         let dir = root.path().join(name);
         let open = || SledEngine::open(&dir, CACHE).unwrap();
         write(&mut open(), vec![put(Space::Log, 1, name)]);
-        // sled writes its list of pages at a start.
+        // sled writes its page table snapshot at startup.
         drop(open());
         dir
     });

@@ -26,7 +26,7 @@ const OLD: RangeInclusive<u64> = 1..=300;
 /// The messages that only the state in the snapshot refers to.
 const NEW: RangeInclusive<u64> = 301..=600;
 
-/// A snapshot from another node, with its ledgers.
+/// A snapshot from another node, with its table records.
 fn received(dir: &Path) -> SnapshotFile {
     let mut writer = SnapshotWriter::begin(Vec::new(), &meta()).unwrap();
     writer.push(1, &7_u64.to_be_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! Tests of the whole layer, with a small replicated state.
+//! Tests of the whole Raft layer, with a small test state machine.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod archive;
@@ -213,7 +213,7 @@ async fn stack(engine: impl LogEngine, snapshots: &Path, limits: CacheLimits) ->
     })
 }
 
-/// Random numbers from a seed (splitmix64), so that a failure can be repeated.
+/// A seeded random number generator (splitmix64), so that failures are reproducible.
 pub struct Dice(pub u64);
 
 impl Dice {

@@ -1,4 +1,4 @@
-//! The engines against a plain map: after any puts and deletions they must read like the map.
+//! Model-based test: after any puts and deletes, each engine must read like a `BTreeMap`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -12,7 +12,7 @@ use crate::raft::storage::{
 
 const CACHE: u64 = 8 << 20;
 
-/// Few keys, so that changes often meet.
+/// Few keys, so that operations often collide.
 const KEYS: u64 = 120;
 
 type Model = BTreeMap<(Space, u64), Bytes>;
@@ -32,7 +32,7 @@ fn value(dice: &mut Dice) -> Bytes {
     vec![u8::try_from(dice.roll(256)).unwrap(); usize::try_from(length).unwrap()].into()
 }
 
-/// The changes of a log (append, truncate, purge), and any other change.
+/// Typical log operations (append, truncate, purge) mixed with arbitrary ones.
 fn ops(dice: &mut Dice, space: Space, model: &Model) -> Vec<Op> {
     if space == Space::Meta {
         return meta_ops(dice);
@@ -91,7 +91,7 @@ fn ops(dice: &mut Dice, space: Space, model: &Model) -> Vec<Op> {
     }
 }
 
-/// Changes of the small records under fixed keys.
+/// Operations on the metadata keyspace.
 fn meta_ops(dice: &mut Dice) -> Vec<Op> {
     let (space, key) = (Space::Meta, dice.roll(8));
     match dice.roll(4) {

@@ -45,7 +45,7 @@ impl Drop for Member {
     }
 }
 
-/// Starts a node that creates a cluster, or one that has joined as `joined`.
+/// Starts a node that bootstraps a cluster, or one that has joined as `joined`.
 async fn member(dir: &Path, config: &Store, joined: Option<Identity>) -> Member {
     let credentials = Credentials::derive(&Secret::new("the secret of a test".to_owned())).unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -164,7 +164,7 @@ async fn entries_are_replicated_and_any_node_can_lead() {
         }
     }
     let index = loop {
-        // A new leader refuses until a majority has answered it.
+        // A new leader rejects writes until a quorum has responded to it.
         match others[1].started.write(4, b"by another leader").await {
             Ok(index) => break index,
             Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -182,7 +182,7 @@ fn purging() -> Store {
     }
 }
 
-/// A founder with two hundred entries, of which the first hundred are purged.
+/// A bootstrap node with two hundred entries, of which the first hundred are purged.
 async fn purged_founder(dir: &Path) -> Member {
     let first = founder(dir, &purging()).await;
     for round in 0..200_u8 {
@@ -240,15 +240,15 @@ async fn a_late_node_gets_a_snapshot_and_all_ledger_records() {
     assert_eq!(archive.len(), 201);
     let index = late.started.node.archive_index();
     let found = index.find(Mark([3; 16]), 1..1000, Order::Ascending, 1000);
-    assert_eq!(found.unwrap().len(), 40, "the marks have come, too");
+    assert_eq!(found.unwrap().len(), 40, "the index keys were transferred too");
     let left = std::fs::read_dir(two.path().join("snapshots"))
         .unwrap()
         .count();
     assert!(left <= 1, "{left} files");
 }
 
-/// Such entries came with a snapshot that was never installed. A recovered cluster may have another
-/// history since.
+/// Such entries came with a snapshot that was never installed. A recovered cluster may have had a
+/// different history since.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn audit_entries_beyond_the_state_are_sent_again() {
     let (one, two) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -316,7 +316,7 @@ async fn an_unreachable_node_is_not_called_all_the_time() {
     );
 }
 
-/// A client with the certificate of node 9 of the founder's cluster.
+/// A client with the certificate of node 9 of this node's cluster.
 fn client_of_node_9(founder: &Member) -> RaftClient<Channel> {
     let credentials = Credentials::derive(&Secret::new("the secret of a test".to_owned())).unwrap();
     let cluster = founder.started.node.identity().cluster_id;
@@ -365,7 +365,7 @@ async fn a_refused_candidate_with_a_shorter_log_is_an_election_hint() {
     assert_eq!(
         *refused.borrow(),
         70,
-        "a candidate with all entries is no hint"
+        "a candidate with all entries is not a hint"
     );
 }
 
@@ -380,7 +380,7 @@ fn file(index: u64) -> Vec<u8> {
     writer.finish().unwrap().0
 }
 
-/// The messages that send `file` as a snapshot up to the entry at 1000, with one ledger record.
+/// The messages that send `file` as a snapshot up to index 1000, with one table record.
 fn parts(file: Vec<u8>) -> [SnapshotPart; 4] {
     let meta = SnapshotMeta {
         last_log_id: Some(log_id(1, 1000)),
@@ -447,6 +447,6 @@ async fn a_damaged_or_wrong_snapshot_changes_nothing() {
             .unwrap()
             .count(),
         0,
-        "nothing is left of them"
+        "no temporary files remain"
     );
 }

@@ -1,4 +1,4 @@
-//! A whole node: proposals, ledgers, restarts, snapshots and crashes.
+//! Tests of a whole node: proposals, tables, restarts, snapshots and crashes.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
@@ -56,7 +56,7 @@ pub async fn start(dir: &Path, engine: Engine, config: &Store) -> Started {
 }
 
 impl Started {
-    /// Proposes, and returns the index it was applied at.
+    /// Proposes a write and returns the index it was applied at.
     pub async fn write(&self, key: u8, value: &[u8]) -> Result<u64, String> {
         let payload = [&[key], value].concat();
         let written = self
@@ -151,7 +151,7 @@ async fn a_restart_restores_everything() {
     again.node.close().await.unwrap();
 }
 
-/// Also if the permissions were changed meanwhile.
+/// Even if the permissions were changed in the meantime.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn other_users_of_the_machine_cannot_read_the_data() {
     let dir = tempfile::tempdir().unwrap();
@@ -202,7 +202,7 @@ async fn a_snapshot_and_the_log_after_it_restore_the_same_state_as_the_whole_log
         assert_eq!(
             purged.is_some(),
             config == frequent_snapshots(),
-            "the log behind a snapshot is purged"
+            "the log covered by a snapshot is purged"
         );
         assert_eq!(
             again
@@ -267,7 +267,7 @@ async fn an_answered_write_survives_a_crash() {
         for i in 0..100u8 {
             match started.write(i, b"x").await {
                 Ok(index) if !failed => answered.push((i, index)),
-                Ok(_) => panic!("answered after the disk failed"),
+                Ok(_) => panic!("acknowledged after the disk failed"),
                 Err(_) => failed = true,
             }
         }

@@ -51,7 +51,7 @@ async fn refusal(dir: &Path, engine: &Engine) -> String {
     )
     .await
     {
-        Ok(_) => panic!("it starts"),
+        Ok(_) => panic!("the node started"),
         Err(error) => error.to_string(),
     }
 }

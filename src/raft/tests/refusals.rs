@@ -1,4 +1,4 @@
-//! When a node must not start, and the error it gives.
+//! The conditions under which a node must not start, and the errors it reports.
 
 use std::fs;
 use std::path::Path;
@@ -36,7 +36,7 @@ async fn refusal(dir: &Path, engine: Engine) -> String {
     )
     .await
     {
-        Ok(_) => panic!("it starts"),
+        Ok(_) => panic!("the node started"),
         Err(error) => error.to_string(),
     }
 }
@@ -53,7 +53,7 @@ async fn the_log_and_the_identity_must_belong_together() {
         why.contains("says this is node 1, but its log is gone"),
         "{why}"
     );
-    assert!(!log.exists(), "nothing is made anew");
+    assert!(!log.exists(), "no new log is created");
     fs::rename(&aside, &log).unwrap();
 
     let identity = dir.path().join("node.json");
@@ -91,7 +91,7 @@ async fn an_empty_log_with_an_identity_is_refused() {
 async fn a_directory_in_use_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let started = start(dir.path(), SLED, &no_snapshots()).await;
-    // Whatever the engine: the directory itself is locked.
+    // The directory itself is locked, whatever the engine.
     for engine in [SLED, Engine::Memory(MemoryDisk::new())] {
         let why = refusal(dir.path(), engine).await;
         assert!(why.ends_with("is in use by another process"), "{why}");

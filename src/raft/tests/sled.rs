@@ -1,4 +1,5 @@
-//! sled as the engine: durability, large values, concurrent readers, damage, and power cuts.
+//! Tests of the sled engine: durability, large values, concurrent readers, corruption and power
+//! failures.
 
 use std::fs;
 use std::io;
@@ -93,7 +94,7 @@ async fn copied_files_of_a_running_store_hold_everything_durable() {
             );
             assert!(
                 run.states[durable..].contains(&found),
-                "seed {seed} round {round}: {found:?}\nis no state since {durable}"
+                "seed {seed} round {round}: {found:?}\nmatches no state since {durable}"
             );
         }
         run.stop().await;
@@ -341,7 +342,7 @@ pub(super) fn everything(reader: &dyn LedgerReader) -> Vec<(Space, u64, Bytes)> 
         .collect()
 }
 
-/// Appends to the log and the audit ledger, and sometimes a purge, a truncation or a message.
+/// Appends to the log and the audit table, sometimes with a purge, a truncation or a message.
 fn batch(dice: &mut Dice, ends: &mut [u64; 2]) -> Vec<Op> {
     let mut ops = Vec::new();
     for (space, end) in [Space::Log, Space::Audit].into_iter().zip(&mut *ends) {
@@ -373,7 +374,7 @@ fn batch(dice: &mut Dice, ends: &mut [u64; 2]) -> Vec<Op> {
     ops
 }
 
-/// sled's file at two syncs, to simulate a power cut in between.
+/// sled's file at two consecutive syncs, to simulate a power failure between them.
 struct Interval {
     before: Vec<u8>,
     after: Vec<u8>,
@@ -399,8 +400,8 @@ impl Interval {
         }
     }
 
-    /// The file after a power cut. Either the first of the written sectors reached the disk, or any
-    /// of them.
+    /// The file after a power failure: either a prefix or a random subset of the written sectors
+    /// reached the disk.
     fn after_power_cut(&self, dice: &mut Dice) -> Vec<u8> {
         let (mut left, first) = (
             self.before.clone(),
@@ -422,8 +423,8 @@ impl Interval {
     }
 }
 
-/// Writes batches, and cuts the power between any two syncs. Only whole batches may be left, and
-/// all that were durable.
+/// Writes batches and simulates power failures between syncs. Only whole batches may survive,
+/// including all that were durable.
 fn cut_power(seed: u64, rounds: u64, mut batch: impl FnMut(&mut Dice) -> Vec<Op>) {
     let dir = tempfile::tempdir().unwrap();
     let (store, left) = (dir.path().join("store"), dir.path().join("left"));
@@ -469,7 +470,7 @@ fn a_power_cut_leaves_only_whole_batches() {
     }
 }
 
-/// Appends, replaced values and deletions of megabytes, among small ones.
+/// Mixes megabyte-sized appends, overwrites and deletions with small ones.
 #[test]
 fn a_power_cut_leaves_only_whole_batches_of_any_size() {
     let mut ends = [0, 0];
@@ -491,7 +492,7 @@ fn a_power_cut_leaves_only_whole_batches_of_any_size() {
     });
 }
 
-/// With more, a power cut could take older segments too.
+/// If it wrote more, a power failure could destroy older segments too.
 #[test]
 fn sled_never_writes_two_segments_between_syncs() {
     let dir = tempfile::tempdir().unwrap();
@@ -529,7 +530,7 @@ fn sled_never_writes_two_segments_between_syncs() {
     assert!((200_000..1 << 20).contains(&most), "{most} bytes");
 }
 
-/// A kill or a full disk leaves it when it hits a start.
+/// A kill or a full disk during startup leaves such a file behind.
 #[test]
 fn an_unfinished_list_of_pages_is_no_damage() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! The writer's promises: group commit, order, and that the first error is final.
+//! The writer's guarantees: group commit, ordering, and that the first error is final.
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -9,7 +9,7 @@ use bytes::Bytes;
 use crate::raft::storage::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Space};
 use crate::raft::writer::{Job, Writer};
 
-/// An engine whose sync reports that it has begun, and then waits for permission.
+/// An engine whose sync signals that it has started, and then waits for permission.
 struct Gated<E> {
     engine: E,
     begun: mpsc::Sender<()>,
@@ -40,7 +40,7 @@ impl<E: LogEngine> LogEngine for Gated<E> {
     }
 }
 
-/// An engine with little room between two syncs. Notes the largest batch.
+/// An engine that allows few bytes between two syncs. Records the largest batch.
 struct Bounded<E> {
     engine: E,
     unsynced: usize,
@@ -257,7 +257,7 @@ async fn no_job_succeeds_after_the_first_error() {
             for (key, _) in &results[..good] {
                 assert!(
                     reader.reader().get(Space::Log, *key).unwrap().is_some(),
-                    "{key} was called durable"
+                    "{key} was reported as durable"
                 );
             }
         }

@@ -1,14 +1,14 @@
-//! The one thread that writes to the log engine.
+//! The single thread that writes to the log engine, with group commit.
 //!
-//! Everything that goes to disk is a [`Job`] in one bounded first-in first-out queue. The thread
-//! takes what waits as one atomic batch, syncs once, and completes the jobs in order. While it
-//! syncs, the next batch gathers: this is group commit.
+//! Everything that goes to disk is a [`Job`] in one bounded FIFO queue. The thread writes all
+//! waiting jobs as one atomic batch, syncs once, and completes them in order. The next batch
+//! accumulates during the sync.
 //!
-//! A job that need not be durable waits a moment for one that must. Most proposals bring three jobs
-//! (the entry, the commit position, the ledgers), and a batch for each would cost more than the
-//! sync.
+//! A job that need not be durable lingers briefly for one that must. Most proposals produce three
+//! jobs (the entry, the commit index, the table writes), and a batch for each would cost more than
+//! the sync.
 //!
-//! The first error is final, for after a failed sync nobody knows what the disk holds. All later
+//! The first error is final, because after a failed sync the disk's content is unknown. All later
 //! jobs fail with it.
 
 mod queue;
@@ -24,10 +24,10 @@ use self::queue::{ClosingQueue, Queue, QueuedJob};
 use super::storage::{Batch, LogEngine, Op};
 use crate::telemetry::metrics::{Bound, FLUSH_JOBS, FLUSH_TIME};
 
-/// The bound of the queue in jobs.
+/// The queue's capacity in jobs.
 const QUEUE_JOBS: u32 = 4096;
 
-/// The bound of the queue in bytes.
+/// The queue's capacity in bytes.
 const QUEUE_BYTES: u32 = 64 * 1024 * 1024;
 
 /// Runs on the writer's thread and must not block.
@@ -36,24 +36,24 @@ pub type Hook = Box<dyn FnOnce() + Send>;
 /// Runs on the writer's thread with the result of the job, and must not block.
 pub type Callback = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// Changes to write, and what to do then.
+/// Operations to write, with completion callbacks.
 #[derive(Default)]
 pub struct Job {
-    /// All of them are in one batch.
+    /// Written atomically, in one batch.
     pub ops: Vec<Op>,
-    /// Whether the job is done only once it is durable.
+    /// Whether the job completes only after a sync.
     pub durable: bool,
     /// Called when readers of the engine see the changes. Not called after an error.
     pub written: Option<Hook>,
-    /// Called when the job is done, in the order of the queue.
+    /// Called when the job completes, in queue order.
     pub done: Option<Callback>,
 }
 
-/// The handle of the thread. Clones share it.
+/// A handle to the writer thread. Clones share it.
 #[derive(Clone)]
 pub struct Writer {
     queue: Arc<ClosingQueue>,
-    /// Bytes that the queue can still take.
+    /// The queue's remaining capacity in bytes.
     capacity: Arc<Semaphore>,
     failure: Arc<OnceLock<Failure>>,
     thread: Arc<Mutex<Option<JoinHandle<()>>>>,
@@ -105,7 +105,7 @@ impl Writer {
     /// The writer has failed or is stopped.
     pub async fn submit(&self, job: Job) -> io::Result<()> {
         let bytes = job.ops.iter().map(Op::size).sum();
-        // The minimum bounds the number of jobs.
+        // Charging a minimum per job bounds the number of jobs.
         let permits = u32::try_from(bytes)
             .unwrap_or(QUEUE_BYTES)
             .clamp(QUEUE_BYTES / QUEUE_JOBS, QUEUE_BYTES);
@@ -166,7 +166,7 @@ impl Writer {
         receiver.await.map_err(|_| self.why_stopped())?
     }
 
-    /// Waits until all jobs queued before are durable.
+    /// Waits until all previously queued jobs are durable.
     ///
     /// # Errors
     /// The disk failed, now or before.
@@ -174,18 +174,18 @@ impl Writer {
         self.write(Vec::new()).await
     }
 
-    /// The error that has stopped the writer, if any.
+    /// Checks that the writer has not failed.
     ///
     /// # Errors
-    /// That error.
+    /// The error that stopped the writer.
     pub fn check(&self) -> io::Result<()> {
         self.failure
             .get()
             .map_or(Ok(()), |failure| Err(failure.error()))
     }
 
-    /// Writes and syncs the queued jobs, closes the engine, and ends the thread. Later jobs are
-    /// refused.
+    /// Writes and syncs the queued jobs, closes the engine, and stops the thread. Later jobs are
+    /// rejected.
     ///
     /// # Errors
     /// The disk failed, now or before.
@@ -271,7 +271,7 @@ impl<E: LogEngine> Thread<E> {
 
     fn note_failure(&self, result: io::Result<()>) {
         if let Err(error) = result {
-            tracing::error!(%error, "the log disk failed; this node stops");
+            tracing::error!(%error, "the log disk failed; stopping this node");
             let _ = self.failure.set(Failure {
                 kind: error.kind(),
                 text: format!("the log disk failed: {error}"),

@@ -1,8 +1,8 @@
-//! The writer's queue: first in, first out.
+//! The writer's FIFO queue.
 //!
-//! To wake the writer's thread costs more than to queue a job, and most jobs need not be durable.
-//! So such a job does not wake the thread. It waits for a durable one, for a moment, or until many
-//! wait.
+//! Waking the writer thread costs more than queuing a job, and most jobs need not be durable. Such
+//! a job therefore does not wake the thread: it waits until a durable job arrives, a short linger
+//! time passes, or enough bytes accumulate.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -12,13 +12,13 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::Job;
 
-/// The most bytes in one batch, unless a single job has more.
+/// Maximum bytes in one batch, unless a single job is larger.
 const BATCH_BYTES: usize = 4 * 1024 * 1024;
 
 /// How long jobs wait for a durable one.
 const LINGER: Duration = Duration::from_millis(10);
 
-/// How many bytes wait for a durable job at most.
+/// Lingering ends once this many bytes are queued.
 const LINGER_BYTES: usize = 256 * 1024;
 
 /// A job with its share of the queue's capacity.
@@ -31,7 +31,7 @@ pub struct QueuedJob {
 /// What the writer's thread is doing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Thread {
-    /// It will look at the queue before it waits.
+    /// It will check the queue before it waits.
     #[default]
     Running,
     /// It waits for a durable job, up to [`LINGER`].
@@ -71,7 +71,7 @@ impl State {
     }
 }
 
-/// See the module. The permits in the jobs bound its size.
+/// The job queue. Its size is bounded by the permits that the jobs hold.
 #[derive(Default)]
 pub struct Queue {
     state: Mutex<State>,
@@ -101,7 +101,7 @@ impl Queue {
         true
     }
 
-    /// Refuses further jobs. Those in the queue are still taken out.
+    /// Rejects further jobs. Those already queued can still be taken.
     pub fn close(&self) {
         let mut state = self.state();
         state.closed = true;
@@ -142,7 +142,7 @@ impl Queue {
 
     fn release(&self, mut state: MutexGuard<'_, State>, wake: bool) {
         if wake {
-            // One wake is enough: the thread looks at all jobs.
+            // One wakeup is enough: the thread checks all jobs.
             state.thread = Thread::Running;
         }
         drop(state);

@@ -3,13 +3,13 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The cluster, as the answering node sees it.
+/// The cluster, as the responding node sees it.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterStatus {
     /// The UUID of the cluster.
     pub cluster_id: String,
-    /// The id of the answering node.
+    /// The id of the responding node.
     pub node_id: u64,
     /// Its Raft role: `leader`, `follower`, `candidate`, `learner` or `stopped`.
     pub state: String,
@@ -25,7 +25,7 @@ pub struct ClusterStatus {
     pub senior: Option<String>,
     /// The index of the last committed log entry.
     pub committed: u64,
-    /// The index of the last log entry that the answering node has applied.
+    /// The index of the last log entry that the responding node has applied.
     pub applied: u64,
     /// The storage format that the cluster writes.
     pub format: u8,
@@ -33,7 +33,7 @@ pub struct ClusterStatus {
     pub next_format: Option<FormatUpgrade>,
     pub nodes: ClusterMembers,
     pub health: ClusterHealth,
-    /// The background tasks of all nodes that answered.
+    /// The background tasks of all nodes that responded.
     pub workers: Vec<Worker>,
 }
 
@@ -86,7 +86,7 @@ pub struct ClusterMember {
     pub senior: bool,
     /// Whether the cluster counts it as running.
     pub up: bool,
-    /// Whether it answered this request.
+    /// Whether it responded to this request.
     pub reachable: bool,
     /// Whether it has been drained.
     pub draining: Option<bool>,

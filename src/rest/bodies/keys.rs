@@ -64,9 +64,9 @@ pub struct ApiKey {
     pub created: DateTime,
     /// When it was last used, to within five minutes.
     pub used: Option<DateTime>,
-    /// The assistant who owns the key; null if an administrator does.
+    /// The delegated administrator who owns the key; null if an administrator does.
     pub assistant: Option<String>,
-    /// Whether the key is suspended because its assistant is locked out.
+    /// Whether the key is suspended because its owner, a delegated administrator, is locked out.
     pub paused: bool,
     /// Until when the secret from before the last rotation is still accepted.
     pub old_secret_until: Option<DateTime>,

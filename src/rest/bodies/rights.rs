@@ -7,32 +7,33 @@ use serde_json::Value;
 use super::DateTime;
 use crate::state::rights::Rights;
 
-/// Makes a user an administrator, or an assistant with scopes.
+/// Makes a user an administrator, or a delegated administrator with scopes.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RightsRequest {
     /// Whether the user becomes an administrator. It cannot be combined with `scopes`.
     #[serde(default)]
     pub administrator: bool,
-    /// What the assistant may do, such as `users:read`.
+    /// What the delegated administrator may do, such as `users:read`.
     #[serde(default)]
     pub scopes: Vec<String>,
-    /// When the rights of the assistant expire.
+    /// When the delegated permissions expire.
     #[serde(default)]
     #[schemars(with = "Option<DateTime>")]
     pub expires: Value,
-    /// The IP addresses and networks that the assistant may call from; any if the list is empty.
+    /// The IP addresses and networks that the delegated administrator may call from; any if the
+    /// list is empty.
     #[serde(default)]
     pub addresses: Vec<String>,
 }
 
-/// All administrators and assistants.
+/// All administrators and delegated administrators.
 #[derive(Serialize, JsonSchema)]
 pub struct RightsList {
     pub rights: Vec<UserRights>,
 }
 
-/// An administrator or an assistant.
+/// An administrator or a delegated administrator.
 #[derive(Serialize, JsonSchema)]
 pub struct UserRights {
     /// The username, or the JID of an administrator of another domain.
@@ -43,7 +44,7 @@ pub struct UserRights {
     pub grant: Grant,
 }
 
-// The fields that API keys and assistants share.
+// The fields that API keys and delegated administrators share.
 #[derive(Serialize, JsonSchema)]
 pub struct Grant {
     /// What is permitted, such as `users:read`.

@@ -40,7 +40,7 @@ pub struct Webhook {
     pub types: Vec<&'static str>,
     /// Whether deliveries carry an `Authorization` header.
     pub has_authorization: bool,
-    /// Whose rights decide which events are delivered.
+    /// Whose permissions decide which events are delivered.
     pub owner: String,
     /// When the webhook was created.
     pub created: DateTime,
@@ -56,7 +56,7 @@ pub struct Webhook {
 }
 
 /// Only an `active` webhook gets deliveries. It is `off` after a 410 response, `restored` after a
-/// backup was restored, and `resting` while its owner lacks the rights.
+/// backup was restored, and `resting` while its owner lacks the permissions.
 #[derive(Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum WebhookState {

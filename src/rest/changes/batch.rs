@@ -1,4 +1,4 @@
-//! Events for one answer or delivery.
+//! Collects change events for one response or webhook delivery.
 
 use serde_json::json;
 
@@ -8,19 +8,19 @@ use crate::base::clock::Timestamp;
 use crate::base::position::Position;
 use crate::rest::bodies::changes::ChangeEvent;
 
-/// See the module.
+/// A batch of events, limited by count and by size.
 pub struct Batch {
     pub events: Vec<ChangeEvent>,
-    /// When the first of them happened.
+    /// When the first event happened.
     pub happened: Option<Timestamp>,
     most: usize,
-    /// How many more bytes it can have. The first event always has room.
+    /// The remaining byte budget. The first event is always accepted.
     room: usize,
     is_full: bool,
 }
 
 impl Batch {
-    /// For so many events, and so many bytes.
+    /// A batch of at most `max_events` events and `bytes` bytes.
     pub const fn new(most: usize, bytes: usize) -> Self {
         Self {
             events: Vec::new(),
@@ -47,8 +47,8 @@ impl Batch {
         });
     }
 
-    /// Takes events until it is full. Returns how many entries it has looked at: none if the reader
-    /// has all that there are now.
+    /// Adds events until the batch is full. Returns the number of feed entries read, which is zero
+    /// if the reader has caught up.
     ///
     /// # Errors
     /// As [`Reader::next`].
@@ -75,7 +75,7 @@ impl Batch {
         Ok(found.len())
     }
 
-    /// Returns whether there was room.
+    /// Returns whether the event fitted.
     fn add(&mut self, event: ChangeEvent, at: Timestamp) -> bool {
         let size = json!(event).to_string().len() + 1;
         if size > self.room && !self.events.is_empty() {

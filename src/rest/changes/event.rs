@@ -1,4 +1,5 @@
-//! Events as clients get them (CloudEvents 1.0). They say what has changed, and never its content.
+//! Change events in the CloudEvents 1.0 format. They name the changed item and never include its
+//! content.
 
 use actix_web::http::StatusCode;
 
@@ -14,21 +15,21 @@ use crate::state::changes::{Deed, Entry, Kind, Touch};
 
 const CLOUDEVENTS_VERSION: &str = "1.0";
 
-/// What a reader wants to know, and may know.
+/// The events that a caller has requested and is permitted to see.
 pub struct Filter {
     kinds: Vec<Kind>,
-    /// Whether he may know who has changed something.
+    /// Whether the caller may see who made a change.
     sees_audit: bool,
-    /// His name: he may know what he has changed himself.
+    /// The caller's name: callers always see which changes were their own.
     own: String,
 }
 
 impl Filter {
-    /// Without `types`, these are all that the caller may read.
+    /// The filter of a request. Without `types`, it selects all kinds that the caller may read.
     ///
     /// # Errors
-    /// 400 if there is no such type, 403 if the caller may not read it, 503 if the cluster writes a
-    /// format without it.
+    /// 400 for an unknown type, 403 if the caller may not read it, 503 if the cluster's storage
+    /// format does not support it yet.
     pub fn of(call: &Call) -> Result<Self> {
         let (query, caller) = (&call.query, &call.caller);
         let types = query.get("types").filter(|types| !types.is_empty());
@@ -54,7 +55,7 @@ impl Filter {
         Ok(Self::now(&kinds, caller))
     }
 
-    /// Those of the kinds that the caller may read now, or all of them if none are named.
+    /// Selects those of `kinds` that the caller may currently read. An empty `kinds` means all.
     pub fn now(kinds: &[Kind], caller: &Caller) -> Self {
         let all = Kind::ALL.into_iter().map(|(kind, ..)| kind);
         let is_wanted = |kind: &Kind| kinds.is_empty() || kinds.contains(kind);
@@ -68,7 +69,7 @@ impl Filter {
         }
     }
 
-    /// The events of an entry, each with its place among the touches.
+    /// The events of a feed entry, each with its offset among the entry's changes.
     pub fn events<'n>(
         &'n self,
         life: Life,
@@ -134,7 +135,7 @@ impl Filter {
     }
 }
 
-/// The kinds of items in a list with commas.
+/// Parses a comma-separated list of item kinds.
 ///
 /// # Errors
 /// 400 if there is no such kind.
@@ -142,13 +143,13 @@ pub fn kinds(types: &str) -> Result<Vec<Kind>> {
     let kind = |name: &str| {
         Kind::named(name).ok_or_else(|| {
             let known = Kind::ALL.map(|(_, name, _)| name).join(", ");
-            ApiError::illegal(format!("types has some of these: {known}"), name)
+            ApiError::illegal(format!("types must be a list of: {known}"), name)
         })
     };
     types.split(',').map(str::trim).map(kind).collect()
 }
 
-/// Tells that changes are no longer kept. `given` is the position after which they were.
+/// The error for changes that have expired. `requested` is the position that the client asked for.
 pub fn lost(lost: &Lost, given: &str) -> ChangesLostError {
     ChangesLostError {
         exception: "GoneException",
@@ -157,7 +158,7 @@ pub fn lost(lost: &Lost, given: &str) -> ChangesLostError {
     }
 }
 
-/// The same as an event, after which the reader goes on from now.
+/// The same as an event, after which the reader continues from the current position.
 pub fn lost_event(lost: &Lost, given: &str) -> ChangesLostEvent {
     ChangesLostEvent {
         specversion: CLOUDEVENTS_VERSION,

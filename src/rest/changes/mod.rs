@@ -1,4 +1,4 @@
-//! The feed of changes: `/hearth/v1/changes`, as a long poll or as server-sent events.
+//! The change feed: `/hearth/v1/changes`, as a long poll or as server-sent events.
 
 mod batch;
 mod event;
@@ -18,13 +18,14 @@ use crate::base::position::Position;
 pub use batch::Batch;
 pub use event::{Filter, kinds, lost_event};
 
-/// How many events an answer has unless the client asks for another number, and at most.
+/// The default and the maximum number of events in a response.
 const LIMIT: (usize, usize) = (100, 1000);
 /// The longest wait, in seconds.
 const WAIT_MAX: usize = 25;
-/// How often a request that waits puts off its deadline.
+/// How often a long poll extends its request deadline.
 const STEP: Duration = Duration::from_secs(1);
-/// How many entries are read for one answer. The rest is for the next one.
+/// The maximum number of feed entries scanned for one response. The next request continues from
+/// there.
 const EXAMINED_MAX: usize = 10_000;
 
 /// `GET /hearth/v1/changes`
@@ -60,7 +61,7 @@ async fn poll(call: Call) -> Result<Answer> {
     }
 }
 
-/// Waits until there are events, or it is too late. Returns where the reader goes on.
+/// Waits for events until `until`. Also returns the position at which the client continues.
 async fn collect(
     call: &Call,
     mut reader: Reader,
@@ -89,22 +90,22 @@ async fn collect(
             () = service.lease().lost() => break,
         }
         if service.grounds(&call.caller, &service.local()) != grounds {
-            break; // the next request finds out what the caller may do now
+            break; // the next request is authorized with the new permissions
         }
     }
     Ok((batch.events, reader.position()))
 }
 
-/// The position that a client names. An empty text is none.
+/// Parses a feed position from a client. An empty string means none.
 pub fn position(text: &str) -> Result<Option<Position>> {
     if text.is_empty() {
         return Ok(None);
     }
-    let bad = |_| ApiError::illegal("This is no position in the changes", text);
+    let bad = |_| ApiError::illegal("This is not a valid position in the change feed", text);
     text.parse().map(Some).map_err(bad)
 }
 
-/// A parameter that is a number in a range.
+/// Parses an integer query parameter within a range.
 fn number(
     call: &Call,
     name: &str,
@@ -118,6 +119,6 @@ fn number(
     let number = text.parse().ok().filter(|number| range.contains(number));
     number.ok_or_else(|| {
         let (least, most) = (range.start(), range.end());
-        ApiError::illegal(format!("{name} is a number from {least} to {most}"), text)
+        ApiError::illegal(format!("{name} must be a number from {least} to {most}"), text)
     })
 }

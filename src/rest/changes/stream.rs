@@ -21,12 +21,12 @@ use crate::rest::bodies::changes::{StreamData, StreamPosition};
 use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::{Answer, Call};
 
-/// The most time between two frames. Proxies close connections that say nothing for long.
+/// The maximum time between two frames. Proxies close idle connections.
 const BEAT: Duration = Duration::from_secs(15);
-/// A piece is sent when it has this many bytes.
+/// A chunk is sent once it has this many bytes.
 const PIECE: usize = 32 * 1024;
 
-/// A client that reads the feed.
+/// The state of one client's event stream.
 struct Watching {
     service: Arc<Service>,
     caller: Caller,
@@ -37,19 +37,19 @@ struct Watching {
     _place: OwnedSemaphorePermit,
 }
 
-/// Answers with the changes after `Last-Event-ID`, or else `after`: a browser that comes back sends
-/// both, and the second is old.
+/// Streams the changes after `Last-Event-ID`, or else after `after`: a reconnecting browser sends
+/// both, and `after` is stale.
 pub async fn open(call: Call) -> Result<Answer> {
     let filter = Filter::of(&call)?;
     let live = call.live.as_ref();
     let last = live.and_then(|live| live.last_event.as_deref());
     let after = call.query.get("after").unwrap_or_default();
     let given = last.filter(|last| !last.is_empty()).unwrap_or(after);
-    let full = || ServiceError::NotNow("Too many clients of this node read the changes".into());
+    let full = || ServiceError::NotNow("Too many clients are streaming the change feed from this node".into());
     let place = call.service.feed.stream().ok_or_else(full)?;
     let refused = |error| match error {
         FollowError::Service(error) => ApiError::from(error),
-        FollowError::Lost(_) => ServiceError::Overloaded.into(), // it has just begun from now
+        FollowError::Lost(_) => ServiceError::Overloaded.into(), // it has just restarted at the current position
     };
     let mut first = "retry: 1000\n".to_owned();
     let reader = match call.service.follow(position(given)?).await {
@@ -90,7 +90,7 @@ fn position_event(name: &str, position: &Position) -> String {
 }
 
 impl Watching {
-    /// The next frames; `None` when the client has to come again, here or at another node.
+    /// The next frames; `None` when the client must reconnect, to this node or another.
     async fn next(&mut self) -> Option<String> {
         loop {
             if !self.may_go_on() {
@@ -122,7 +122,7 @@ impl Watching {
                 }
                 Err(FollowError::Lost(lost)) => self.skip(&lost).await?,
                 Err(FollowError::Service(error)) => {
-                    tracing::warn!(%error, "the feed of changes cannot be read");
+                    tracing::warn!(%error, "cannot read the change feed");
                     return None;
                 }
             };
@@ -137,14 +137,14 @@ impl Watching {
         }
     }
 
-    /// Whether this node still serves, and the caller has the rights that he came with.
+    /// Whether this node is still serving, and the caller's permissions are unchanged.
     fn may_go_on(&self) -> bool {
         self.service.lease().is_valid()
             && self.service.is_in_time(&self.caller)
             && self.service.grounds(&self.caller, &self.service.local()) == self.grounds
     }
 
-    /// Goes on from now for a client that was too slow.
+    /// Skips to the current position for a client that fell too far behind.
     async fn skip(&mut self, lost: &Lost) -> Option<String> {
         let given = self.reader.position().to_string();
         self.reader = self.service.follow(Some(lost.now)).await.ok()?;

@@ -29,7 +29,7 @@ list! {
 }
 
 list! {
-    /// The banned of a room.
+    /// Users and groups that are banned from a room.
     pub struct Outcasts("outcasts") {
         /// Bare JIDs of users, full JIDs of groups.
         outcasts: Option<Vec<String>> => bare("outcasts", "outcast")

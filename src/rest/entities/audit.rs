@@ -1,28 +1,28 @@
-//! The security log.
+//! Entities of the security audit log.
 
 use super::describe::{entity, list};
 
 entity! {
-    /// Something someone did.
+    /// An entry of the audit log.
     pub struct AuditEntry("log") {
-        /// More about it.
+        /// Details of the action.
         details: Option<String> => element("details"),
-        /// A number that rises from entry to entry.
+        /// The ID of the entry. IDs increase monotonically.
         log_id: i64 => element("logId"),
-        /// Where it was done.
+        /// The node that handled the action.
         node: Option<String> => element("node"),
-        /// What was done.
+        /// A summary of the action.
         summary: Option<String> => element("summary"),
-        /// When, in seconds since the epoch.
+        /// The time of the action, in seconds since the epoch.
         timestamp: i64 => element("timestamp").unix_seconds(),
-        /// Who did it.
+        /// Who performed the action.
         username: Option<String> => element("username"),
     }
     json { log_id, username, timestamp, summary, node, details }
 }
 
 list! {
-    /// Entries of the security log, newest first.
+    /// Entries of the audit log, newest first.
     pub struct AuditLog("logs") {
         /// The entries.
         logs: Vec<AuditEntry> => bare("logs", "log")

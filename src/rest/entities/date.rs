@@ -1,4 +1,4 @@
-//! Dates: milliseconds since the epoch inside, `xs:dateTime` in XML, a number in JSON.
+//! Dates: milliseconds since the epoch internally, `xs:dateTime` in XML, a number in JSON.
 
 use chrono::{DateTime, Datelike, Timelike};
 
@@ -21,7 +21,7 @@ impl Date {
         let year = u32::try_from(date.year())
             .ok()
             .filter(|year| *year <= 9999)?;
-        // A long list has many dates, and chrono takes ten times as long to write one.
+        // Formatted by hand: long listings have many dates, and chrono takes ten times as long.
         let mut text = String::with_capacity("2023-11-14T22:13:20.123Z".len());
         let mut put = |number: u32, digits: u32, end: char| {
             let digits = (0..digits)
@@ -47,7 +47,7 @@ impl Date {
 
     /// Reads `xs:dateTime` or `xs:date`; without a zone it is UTC.
     ///
-    /// COMPAT(openfire): what cannot be read counts as left out.
+    /// COMPAT(openfire): an unparsable date counts as absent.
     pub fn from_xml(text: &str) -> Option<Self> {
         iso(text.trim(), "%H:%M:%S%.f")
     }

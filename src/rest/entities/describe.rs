@@ -1,5 +1,5 @@
-//! How entities are described: once, and from the description come the struct, the bytes in both
-//! formats, the readers and the OpenAPI schema.
+//! Macros that describe an entity once, and generate its struct, its XML and JSON serializers and
+//! parsers, and its OpenAPI schema.
 
 /// Lets entities be read as whole bodies.
 macro_rules! readable {
@@ -30,7 +30,7 @@ macro_rules! readable {
 /// entity! {
 ///     /// What it is.
 ///     pub struct Occupant("occupant") {
-///         /// What the field is: these words are in the OpenAPI document too.
+///         /// The field's documentation, which also appears in the OpenAPI document.
 ///         jid: Option<String> => element("jid"),
 ///         role: Option<String> => element("role"),
 ///     }
@@ -38,8 +38,8 @@ macro_rules! readable {
 /// }
 /// ```
 ///
-/// Fields stand in the order of XML, attributes first; `json` gives the order of JSON where it
-/// differs. More root names, for reading, follow the first.
+/// Fields are listed in XML order, attributes first; `json` gives the JSON order where it differs.
+/// Further root names after the first are accepted when reading.
 macro_rules! entity {
     (
         $(#[doc = $doc:literal])+
@@ -85,7 +85,7 @@ macro_rules! entity {
             use $crate::rest::entities::shape::Shape;
             use $crate::rest::entities::xml::{Element, XmlWriter};
 
-            /// The places by field name.
+            /// The wire mapping of each field, by field name.
             #[allow(non_upper_case_globals)]
             mod places {
                 #[allow(unused_imports)]

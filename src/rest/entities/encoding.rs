@@ -1,7 +1,8 @@
-//! From bytes to text: the first bytes say how, or the XML declaration.
+//! Decodes request bodies. The character encoding comes from the first bytes or from the XML
+//! declaration.
 //!
-//! A program that saves a file as its system does it sends UTF-16, or an encoding of one language.
-//! Openfire reads all of them.
+//! Clients that send a file in their system's default encoding use UTF-16 or a legacy code page.
+//! Openfire accepts all of them.
 
 use std::borrow::Cow;
 
@@ -16,13 +17,13 @@ pub fn json(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     decode(bytes, encoding.unwrap_or(UTF_8))
 }
 
-/// The text of an XML document. If the first bytes say nothing, its declaration counts.
+/// Decodes an XML document. Its declaration applies unless the first bytes show the encoding.
 pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     let (encoding, bytes) = unicode(bytes);
     let declared = declared(bytes).filter(|_| encoding.is_none());
     match declared.as_deref() {
         None => decode(bytes, encoding.unwrap_or(UTF_8)),
-        // To browsers, and so to the library, this name means windows-1252.
+        // In the WHATWG standard, and so in `encoding_rs`, this label means windows-1252.
         Some("iso-8859-1" | "iso8859-1" | "latin1") => {
             Ok(bytes.iter().map(|&byte| char::from(byte)).collect())
         }
@@ -30,8 +31,8 @@ pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
         Some(name) => {
             let encoding = Encoding::for_label_no_replacement(name.as_bytes());
             let encoding = encoding.ok_or_else(|| bad("The declared encoding is not supported"))?;
-            // The declaration was read as single bytes. So UTF-16 is the word of a program that has
-            // its texts in it, and not what it sent.
+            // The declaration was readable as single bytes, so a declared UTF-16 describes the
+            // client's internal strings and not the bytes that it sent.
             decode(
                 bytes,
                 if encoding.is_ascii_compatible() {
@@ -44,7 +45,7 @@ pub fn xml(bytes: &[u8]) -> Result<Cow<'_, str>, BadBody> {
     }
 }
 
-/// What a body without a Content-Type is: XML if it begins like it.
+/// Detects the format of a body without a Content-Type: XML if it starts with `<`.
 pub fn format_of(bytes: &[u8]) -> Format {
     let (_, bytes) = unicode(bytes);
     let is_blank = |byte: &&u8| **byte == 0 || byte.is_ascii_whitespace();
@@ -54,8 +55,8 @@ pub fn format_of(bytes: &[u8]) -> Format {
     }
 }
 
-/// The Unicode encoding that the first bytes show, and the bytes behind the byte-order mark. Without
-/// one, both XML and JSON begin with an ASCII character.
+/// The Unicode encoding that the first bytes show, and the bytes after the byte order mark. Without
+/// one, detection relies on XML and JSON beginning with an ASCII character.
 fn unicode(bytes: &[u8]) -> (Option<&'static Encoding>, &[u8]) {
     if let Some((encoding, length)) = Encoding::for_bom(bytes) {
         return (Some(encoding), bytes.get(length..).unwrap_or_default());

@@ -1,5 +1,4 @@
-//! What every entity can do: become bytes in both formats, be read from them, tell its OpenAPI
-//! schema.
+//! The traits of entities: serialization to and parsing from XML and JSON, and the OpenAPI schema.
 
 use serde_json::Value;
 
@@ -11,7 +10,7 @@ use super::read::{BadBody, FieldError, Limits};
 use super::xml::{self, Element, XmlWriter};
 use crate::actions::pages::{FieldType, FieldValue};
 
-/// The two representations the API speaks.
+/// The two representations that the API supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
     /// `application/xml`, the default.
@@ -30,15 +29,15 @@ impl Format {
     }
 }
 
-/// A thing the API sends.
+/// An entity that the API can send.
 pub trait Entity: Default {
     /// The name of its root element.
     const XML_ROOT: &'static str;
-    /// Other root elements it is read under.
+    /// Other root element names that are accepted when reading.
     const OTHER_ROOTS: &'static [&'static str];
     /// Its name among OpenAPI's schemas.
     const NAME: &'static str;
-    /// Its fields, in the order of XML.
+    /// The wire mappings of its fields, in XML order.
     const PLACES: &'static [Place];
 
     /// Writes the selected fields as an element called `name`.
@@ -88,7 +87,7 @@ pub fn encode<E: Entity>(entity: &E, format: Format) -> Vec<u8> {
     }
 }
 
-/// A thing the API accepts.
+/// An entity that the API accepts as a request body.
 pub trait Readable: Sized {
     /// Reads an XML body. An empty body is malformed.
     fn from_xml(bytes: &[u8], limits: &Limits) -> Result<Self, BadBody>;

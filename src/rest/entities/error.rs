@@ -1,15 +1,15 @@
-//! The one error every refusal carries.
+//! The body of error responses.
 
 use super::describe::entity;
 
 entity! {
     /// Why a request was refused.
     pub struct ErrorBody("error") {
-        /// The kind of error, a name clients compare.
+        /// The kind of error. Clients may match on it.
         exception: Option<String> => element("exception"),
-        /// What went wrong, in words clients may compare too.
+        /// A description of the error. Clients may match on it too.
         message: Option<String> => element("message"),
-        /// What it went wrong with; may be absent, may be empty.
+        /// The resource that the error concerns; may be absent or empty.
         resource: Option<String> => element("resource"),
     }
     json { resource, message, exception }

@@ -2,8 +2,8 @@
 //!
 //! Long lists are mostly text without such characters, so it is copied in runs.
 
-/// For each byte, whether a character that begins with it may need an escape. Most texts are
-/// short: for them a table is quicker than comparing.
+/// For each byte, whether a character that begins with it may need escaping. Most strings are
+/// short, and for those a lookup table is faster than comparisons.
 pub type Special = [bool; 256];
 
 /// The table of the bytes that match a pattern.
@@ -24,7 +24,7 @@ pub(crate) use special;
 /// Appends `text` to `out`. Each character whose first byte is `special` is left to `escape`.
 pub fn append(out: &mut String, text: &str, special: &Special, escape: impl Fn(&mut String, char)) {
     let special = |byte| special[usize::from(byte)];
-    // Looking at every byte, without a stop at the first, is quicker.
+    // Scanning all bytes without an early exit is faster.
     if !text.bytes().fold(false, |any, byte| any | special(byte)) {
         return out.push_str(text);
     }

@@ -1,4 +1,4 @@
-//! Files that people have uploaded.
+//! Entities of uploaded files.
 
 use std::borrow::Cow;
 
@@ -6,11 +6,11 @@ use super::date::Date;
 use super::describe::{entity, list};
 
 entity! {
-    /// An uploaded file. Its address is a secret of those who got it.
+    /// An uploaded file. Its download URL is not included, because only its recipients may know it.
     pub struct UploadedFile<'a>("file") {
-        /// Its number.
+        /// The ID of the file.
         id: i64 => element("id"),
-        /// Who has uploaded it.
+        /// The user who uploaded it.
         username: Option<Cow<'a, str>> => element("username"),
         /// Its name.
         name: Option<Cow<'a, str>> => element("name"),
@@ -24,7 +24,7 @@ entity! {
 }
 
 list! {
-    /// Many files.
+    /// A list of files.
     pub struct UploadedFiles("files") {
         /// The files.
         files: Vec<UploadedFile<'static>> => bare("files", "file")

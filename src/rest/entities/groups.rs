@@ -9,9 +9,9 @@ entity! {
         name: Option<String> => element("name"),
         /// What the group is for.
         description: Option<String> => element("description"),
-        /// Members who lead the group, as bare JIDs.
+        /// The administrators of the group, as bare JIDs.
         admins: Option<Vec<String>> => wrapped("admins", "admin").unlisted(),
-        /// Members who do not, as bare JIDs.
+        /// The other members, as bare JIDs.
         members: Option<Vec<String>> => wrapped("members", "member").unlisted(),
         /// Whether the group is in the rosters of its members.
         shared: Option<bool> => element("shared").or("isshared"),
@@ -19,7 +19,7 @@ entity! {
 }
 
 list! {
-    /// Many groups.
+    /// A list of groups.
     pub struct Groups("groups") {
         /// The groups.
         groups: Vec<Group> => bare("groups", "group")
@@ -27,20 +27,20 @@ list! {
 }
 
 entity! {
-    /// A group of users as Hearth's own API has it: also with who sees it in contact lists. In a
-    /// listing, admins and members are left out.
+    /// A group of users, with its roster sharing settings. In a listing, admins and members are
+    /// left out.
     pub struct SharedGroup("group") {
         /// The name: any text, case-sensitive.
         name: Option<String> => element("name"),
         /// What the group is for.
         description: Option<String> => element("description"),
-        /// Members who lead the group, as bare JIDs.
+        /// The administrators of the group, as bare JIDs.
         admins: Option<Vec<String>> => wrapped("admins", "admin").unlisted(),
-        /// Members who do not, as bare JIDs.
+        /// The other members, as bare JIDs.
         members: Option<Vec<String>> => wrapped("members", "member").unlisted(),
         /// Whether the group is in the rosters of its members.
         shared: Option<bool> => element("shared"),
-        /// What a shared group is called in rosters; its name unless given.
+        /// The name of a shared group in rosters. Defaults to the group's name.
         display_name: Option<String> => element("displayName"),
         /// Whether a shared group is in the roster of everybody else, too.
         with_everybody: Option<bool> => element("sharedWithEverybody"),
@@ -50,7 +50,7 @@ entity! {
 }
 
 list! {
-    /// Many of them.
+    /// A list of groups with their sharing settings.
     pub struct SharedGroups("groups") {
         /// The groups.
         groups: Vec<SharedGroup> => bare("groups", "group")

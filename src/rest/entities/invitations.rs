@@ -1,21 +1,22 @@
 //! Invitations to a room.
 //!
-//! COMPAT(openfire): the documentation uses the root element of one for the other; both take both.
+//! COMPAT(openfire): the documentation mixes up the two root elements, so both entities accept
+//! both.
 
 use super::describe::{entity, readable};
 
 entity! {
-    /// An invitation of whom the path names.
+    /// An invitation for the invitee in the path.
     pub struct Invitation("mucInvitation", "mucInvitations") {
-        /// Why, in words.
+        /// The reason for the invitation.
         reason: Option<String> => element("reason"),
     }
 }
 
 entity! {
-    /// An invitation of many.
+    /// An invitation for several invitees.
     pub struct Invitations("mucInvitations", "mucInvitation") {
-        /// Why, in words.
+        /// The reason for the invitation.
         reason: Option<String> => element("reason"),
         /// JIDs, names of local users, or names of groups.
         jids_to_invite: Option<Vec<String>> => wrapped("jidsToInvite", "jid"),

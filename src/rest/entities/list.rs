@@ -1,4 +1,4 @@
-//! Lists within entities: their items, and the forms lists have had over the years.
+//! List fields of entities: their items, and the legacy list formats that are still accepted.
 
 use std::borrow::Cow;
 
@@ -31,7 +31,7 @@ pub trait Item: Sized {
     fn read_xml_item(element: &Element) -> Result<Self, FieldError>;
     /// Reads the item from a JSON value.
     fn read_json_item(place: &Place, node: &Node) -> Result<Self, FieldError>;
-    /// Whether `value`, where a list belongs, is a list of one.
+    /// Whether `value`, found where a list is expected, counts as a one-element list.
     fn stands_alone(value: &Json) -> bool;
     /// The type, for OpenAPI.
     fn item_schema() -> Value;
@@ -81,7 +81,7 @@ macro_rules! text {
 text!(String);
 text!(Cow<'_, str>);
 
-/// A null item counts as an empty string, which every endpoint refuses in its own words.
+/// A null item counts as an empty string, which each endpoint rejects with its own message.
 fn read_text(place: &Place, node: &Node) -> Result<String, FieldError> {
     let value = match &node.value {
         // COMPAT(openfire): an item used to be an object with its own name, as in XML.
@@ -202,11 +202,11 @@ impl<T: Item> Shape for Option<Vec<T>> {
     }
 }
 
-/// A list in JSON: a list, or what stands for one. Null, `false` and the empty string are no list at
-/// all.
+/// Reads a JSON list or one of its legacy forms. Null, `false` and the empty string mean that the
+/// list is absent.
 ///
-/// COMPAT(openfire): before 1.3.0 a list was an object holding the name of its items, and a list of one
-/// was that one alone.
+/// COMPAT(openfire): before 1.3.0 a list was an object keyed by the item name, and a one-element
+/// list was just that element.
 fn read_list<T: Item>(place: &Place, node: &Node) -> Result<Option<Vec<T>>, FieldError> {
     match &node.value {
         Json::Null | Json::Bool(false) => Ok(None),
@@ -243,7 +243,7 @@ fn read_items<T: Item>(place: &Place, items: &[Node]) -> Result<Vec<T>, FieldErr
         .collect()
 }
 
-/// A list that is in every answer; absent, it is empty.
+/// A list that is always written. When reading, an absent list is empty.
 impl<T: Item> Shape for Vec<T> {
     fn write_xml(&self, place: &Place, out: &mut XmlWriter) {
         write_xml(self, place, out);

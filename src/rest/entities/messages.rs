@@ -1,4 +1,4 @@
-//! Messages to everybody, and those that wait for a user.
+//! Entities of broadcast messages and unread message counts.
 
 use super::describe::entity;
 use super::entity::{Readable, read_document, read_root, read_top, read_value};
@@ -11,7 +11,7 @@ const RECIPIENT_FIELDS: [&str; 5] = ["to", "jid", "username", "group", "room"];
 entity! {
     /// A message to all users who are connected.
     pub struct Message("message") {
-        /// The text, taken as it is.
+        /// The text of the message, sent verbatim.
         body: Option<String> => element("body"),
     }
 }
@@ -65,11 +65,11 @@ fn reject_recipient(name: &str, at: usize) -> Result<(), FieldError> {
 }
 
 entity! {
-    /// How many messages wait for a user.
+    /// The number of a user's unread offline messages.
     pub struct UnreadMessages("archive") {
-        /// The JID as it was asked for.
+        /// The JID from the request.
         jid: Option<String> => element("jid"),
-        /// How many.
+        /// The number of unread messages.
         count: i32 => element("count"),
     }
 }

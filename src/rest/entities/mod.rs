@@ -1,4 +1,4 @@
-//! The wire shapes of the REST API, in XML and JSON, exact to the byte.
+//! The XML and JSON entities of the REST API, byte-compatible with Openfire.
 //!
 //! Each kind of entity has a file, and is described once (see `describe.rs`).
 
@@ -78,7 +78,7 @@ macro_rules! schemas_of {
     ($($entity:ty),+ $(,)?) => { vec![$((<$entity>::NAME, <$entity>::schema())),+] };
 }
 
-/// The entities that Openfire's API does not have, and what they consist of.
+/// The entities of Hearth's own API, with the entities that they contain.
 pub fn own_schemas() -> Schemas {
     schemas_of![
         ErrorBody,

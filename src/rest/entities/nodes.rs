@@ -6,13 +6,13 @@ use super::describe::{entity, list};
 entity! {
     /// A node of the cluster.
     pub struct ClusterNode("clusterNode") {
-        /// Name and address.
+        /// The host name and IP address.
         host_name: Option<String> => element("hostName"),
         /// When it joined.
         joined_time: Option<Date> => element("joinedTime"),
-        /// The node's own id.
+        /// The UUID of the node.
         node_id: Option<String> => element("nodeID"),
-        /// Whether it is the senior member, which does what only one may do.
+        /// Whether it is the senior member, which runs the cluster's singleton tasks.
         senior_member: bool => element("seniorMember"),
     }
     json { host_name, node_id, joined_time, senior_member }
@@ -27,7 +27,7 @@ list! {
 }
 
 entity! {
-    /// What the answering node is in the cluster.
+    /// The clustering status of the responding node.
     pub struct Clustering("clustering") {
         /// Disabled, Starting up, SENIOR AND ONLY MEMBER, Senior member or Junior member.
         status: Option<String> => element("status"),

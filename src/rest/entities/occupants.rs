@@ -1,15 +1,15 @@
-//! Who is in a room, and what was said there.
+//! Entities of a room's occupants and message history.
 
 use super::describe::{entity, list};
 
 entity! {
-    /// Someone in a room, with the address they came from.
+    /// An occupant of a room, with their real JID.
     pub struct Occupant("occupant") {
-        /// What they are to the room: owner, admin, member, none.
+        /// Their affiliation: owner, admin, member or none.
         affiliation: Option<String> => element("affiliation"),
         /// Their JID in the room.
         jid: Option<String> => element("jid"),
-        /// What they may do: moderator, participant, visitor.
+        /// Their role: moderator, participant or visitor.
         role: Option<String> => element("role"),
         /// Their real full JID.
         user_address: Option<String> => element("userAddress"),
@@ -18,7 +18,7 @@ entity! {
 }
 
 list! {
-    /// Everyone in a room.
+    /// The occupants of a room.
     pub struct Occupants("occupants") {
         /// The occupants.
         occupants: Vec<Occupant> => bare("occupants", "occupant")
@@ -26,9 +26,9 @@ list! {
 }
 
 entity! {
-    /// Someone in a room whose role is participant.
+    /// An occupant whose role is participant.
     pub struct Participant("participant") {
-        /// What they are to the room: owner, admin, member, none.
+        /// Their affiliation: owner, admin, member or none.
         affiliation: Option<String> => element("affiliation"),
         /// Their JID in the room.
         jid: Option<String> => element("jid"),
@@ -47,25 +47,26 @@ list! {
 }
 
 entity! {
-    /// A message said in a room.
+    /// A message in a room's history.
     pub struct RoomMessage("message") {
         /// The room's JID.
         to: Option<String> => element("to"),
-        /// The JID in the room of who said it.
+        /// The sender's JID in the room.
         from: Option<String> => element("from"),
         /// Always groupchat.
         kind: Option<String> => element("type"),
-        /// What was said.
+        /// The text of the message.
         body: Option<String> => element("body"),
-        /// When, as text: in UTC and with milliseconds in both formats.
+        /// When it was sent: a UTC string with milliseconds, in both XML and JSON.
         delay_stamp: Option<String> => element("delay_stamp").iso_date(),
-        /// The real JID of who said it.
+        /// The sender's real JID if the room shows real JIDs to everyone, otherwise their JID in
+        /// the room.
         delay_from: Option<String> => element("delay_from"),
     }
 }
 
 list! {
-    /// What was said in a room, oldest first.
+    /// The message history of a room, oldest first.
     pub struct RoomMessages("messages") {
         // COMPAT(openfire): the key is singular in JSON.
         /// The messages.

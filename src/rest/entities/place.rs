@@ -1,4 +1,4 @@
-//! Where a field of an entity lives on the wire: its name, its form in XML, its other names.
+//! The wire mapping of an entity's field: its name, its XML form and its aliases.
 
 use super::json::{Json, Node};
 use super::xml::Element;
@@ -13,22 +13,22 @@ pub enum Form {
     Element,
     /// A child element wrapping one element per item, of this name.
     Wrapped(&'static str),
-    /// One child element per item, of this name, without wrapper: what list resources are.
+    /// One child element of this name per item, without a wrapper. List resources use this form.
     Bare(&'static str),
 }
 
 /// Name and form of a field. The name is the JSON key and, unless bare, the name in XML.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// The name written.
+    /// The name that is written.
     pub name: &'static str,
     /// The form in XML.
     pub form: Form,
-    /// Another name taken when reading; `name` wins where both occur.
+    /// An alternative name accepted when reading; `name` wins if both occur.
     pub alias: Option<&'static str>,
-    /// Whether `true` and `false` in JSON are words here.
+    /// Whether JSON `true` and `false` are accepted as strings.
     pub booleans: bool,
-    /// The type for filters and sort orders, if the Rust type of the field does not tell it.
+    /// The type for filters and sort orders, if it does not follow from the field's Rust type.
     pub field_type: Option<FieldType>,
 }
 
@@ -77,7 +77,7 @@ pub const fn bare(name: &'static str, item: &'static str) -> Place {
 }
 
 impl Place {
-    /// The same, also read under the name `alias`.
+    /// Also accepts the name `alias` when reading.
     pub const fn or(self, alias: &'static str) -> Self {
         Self {
             alias: Some(alias),
@@ -85,7 +85,7 @@ impl Place {
         }
     }
 
-    /// The same, for values of any type, which are kept as they are spelled.
+    /// Accepts any JSON scalar, and keeps it as spelled.
     pub const fn of_any_type(self) -> Self {
         Self {
             booleans: true,
@@ -93,17 +93,17 @@ impl Place {
         }
     }
 
-    /// The same, for a number that is a date in seconds.
+    /// Marks a number as a date in Unix seconds.
     pub const fn unix_seconds(self) -> Self {
         self.typed(FieldType::UnixSeconds)
     }
 
-    /// The same, for a text that is a date.
+    /// Marks a string as an ISO 8601 date.
     pub const fn iso_date(self) -> Self {
         self.typed(FieldType::IsoDate)
     }
 
-    /// The same, for a field that lists leave out.
+    /// Marks a field that listings omit.
     pub const fn unlisted(self) -> Self {
         self.typed(FieldType::Unlisted)
     }
@@ -115,7 +115,7 @@ impl Place {
         }
     }
 
-    /// The name of an item's element; of a scalar, its own name.
+    /// The element name of a list's items, or a scalar's own name.
     pub const fn item(&self) -> &'static str {
         match self.form {
             Form::Wrapped(item) | Form::Bare(item) => item,
@@ -129,8 +129,8 @@ impl Place {
         last(self.name).or_else(|| last(self.alias?))
     }
 
-    /// The value for this field in an object, or the list itself where a list stands for the entity
-    /// that has nothing but this list. A repeated key replaces the one before.
+    /// The value of this field in an object. A bare array stands for an entity that consists only
+    /// of this list. The last of repeated keys wins.
     pub fn in_json<'j>(&self, parent: &'j Node) -> Option<&'j Node> {
         match &parent.value {
             Json::Object(members) => {

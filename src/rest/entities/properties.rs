@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use super::describe::{entity, list, readable};
 
 entity! {
-    /// A key with a value. A missing value is not an empty one: written, it deletes the key.
+    /// A key and its value. A missing value differs from an empty one: writing it can delete the
+    /// key.
     pub struct Property<'a>("property") {
         /// The key.
         key: Option<Cow<'a, str>> => attribute("key").or("@key"),

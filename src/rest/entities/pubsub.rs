@@ -1,4 +1,4 @@
-//! Publish-subscribe: nodes, and what is published there.
+//! Entities of PubSub nodes and their items.
 
 use std::borrow::Cow;
 
@@ -6,25 +6,26 @@ use super::date::Date;
 use super::describe::{entity, list};
 
 entity! {
-    /// A node of publish-subscribe (XEP-0060).
+    /// A PubSub node (XEP-0060).
     pub struct PubSubNode<'a>("node") {
-        /// The name: any text, mostly a namespace.
+        /// The node ID: any text, usually a namespace.
         name: Option<Cow<'a, str>> => element("name"),
         /// How many items it has.
         items: i64 => element("items"),
         /// The size of all payloads, in bytes.
         size: i64 => element("size"),
-        /// How many have subscribed. Contacts hear of the nodes of an account without that.
+        /// The number of subscribers. Contacts are notified about an account's nodes without
+        /// subscribing.
         subscribers: i64 => element("subscribers"),
-        /// Who may change it, as bare JIDs.
+        /// The owners, as bare JIDs.
         owners: Vec<Cow<'a, str>> => wrapped("owners", "owner"),
-        /// When it was made.
+        /// When it was created.
         creation_date: Option<Date> => element("creationDate"),
     }
 }
 
 list! {
-    /// Many nodes.
+    /// A list of nodes.
     pub struct PubSubNodes("nodes") {
         /// The nodes.
         nodes: Vec<PubSubNode<'static>> => bare("nodes", "node")
@@ -32,13 +33,13 @@ list! {
 }
 
 entity! {
-    /// Something published. In a listing of items, the payload is left out.
+    /// A published item. In a listing of items, the payload is left out.
     pub struct PubSubItem<'a>("item") {
-        /// The name, unique in its node.
+        /// The item ID, unique within its node.
         id: Option<Cow<'a, str>> => element("id"),
         /// The size of the payload, in bytes.
         size: i64 => element("size"),
-        /// Who has published it, as a bare JID.
+        /// The publisher, as a bare JID.
         publisher: Option<Cow<'a, str>> => element("publisher"),
         /// When it was published.
         publication_date: Option<Date> => element("publicationDate"),
@@ -48,7 +49,7 @@ entity! {
 }
 
 list! {
-    /// Many items.
+    /// A list of items.
     pub struct PubSubItems("items") {
         /// The items.
         items: Vec<PubSubItem<'static>> => bare("items", "item")

@@ -1,19 +1,19 @@
-//! What reading a body has in common: its limits, its errors, and how loosely scalars are taken.
+//! What the XML and JSON body parsers share: limits, errors, and the lenient parsing of scalars.
 //!
-//! One rule serves every entity and both formats: what means the same is taken, what is empty is
-//! absent, and anything else is refused rather than guessed at. In JSON `false` is absent, too,
-//! since clients in PHP send it for what is not given.
+//! One rule applies to all entities and both formats: equivalent spellings are accepted, empty
+//! values are absent, and anything else is rejected rather than guessed at. In JSON `false` is
+//! absent too, because PHP clients send it for unset values.
 
 use std::fmt;
 
 use super::json::Json;
 
-/// How much of a body is taken apart before it is refused. Its size in bytes is bounded elsewhere.
+/// Limits on the structure of a body. Its size in bytes is limited elsewhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Deepest nesting of elements, or of objects and lists.
+    /// The maximum nesting depth of elements, or of objects and lists.
     pub depth: usize,
-    /// Most elements, or most values.
+    /// The maximum number of elements or values.
     pub entries: usize,
 }
 
@@ -27,7 +27,8 @@ impl Default for Limits {
     }
 }
 
-/// Why a body could not be read. Tells where and what, never the values found there.
+/// Why a body could not be parsed. It gives the position and the problem, never the values found
+/// there.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message} (line {line}, column {column})")]
 pub struct BadBody {
@@ -39,7 +40,7 @@ pub struct BadBody {
     pub column: usize,
 }
 
-/// A [`BadBody`] in the making: a message and an offset into the text.
+/// A message and a byte offset, before they are converted into a [`BadBody`].
 #[derive(Debug)]
 pub struct FieldError {
     message: String,
@@ -47,7 +48,7 @@ pub struct FieldError {
 }
 
 impl FieldError {
-    /// A fault `at` a byte of the text.
+    /// An error at byte offset `at`.
     pub fn new(message: impl Into<String>, at: usize) -> Self {
         Self {
             message: message.into(),
@@ -55,7 +56,7 @@ impl FieldError {
         }
     }
 
-    /// The same, told in lines and columns of `text`.
+    /// Converts the offset into a line and column of `text`.
     pub fn within(self, text: &str) -> BadBody {
         let before = text.as_bytes().get(..self.at).unwrap_or(text.as_bytes());
         let line_start = before
@@ -75,7 +76,7 @@ impl FieldError {
     }
 }
 
-/// What a scalar must look like; the words end the message of a [`BadBody`].
+/// The expected form of a scalar, as the end of a [`BadBody`] message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Expected(pub &'static str);
 
@@ -85,7 +86,7 @@ impl fmt::Display for Expected {
     }
 }
 
-/// A boolean or an integer in words.
+/// A boolean, which may also be written as an integer.
 pub const BOOLEAN: Expected = Expected("true or false");
 /// A 32-bit or 64-bit integer, by field.
 pub const INTEGER: Expected = Expected("an integer in range");
@@ -150,8 +151,8 @@ fn integer_number(text: &str) -> Result<i64, Expected> {
     Ok(number.trunc() as i64)
 }
 
-/// A string in JSON: itself, or the spelling of a number. A boolean is never a word: it would become
-/// a password or a name that nobody chose.
+/// A string in JSON, or a number as spelled. A boolean is never converted to a string: it would
+/// become a password or a name that nobody chose.
 pub fn text_json(value: &Json) -> Result<Option<String>, Expected> {
     match value {
         Json::Null | Json::Bool(false) => Ok(None),

@@ -1,4 +1,4 @@
-//! Chat rooms and what became of creating many.
+//! Entities of chat rooms and of the results of bulk creation.
 
 use std::borrow::Cow;
 
@@ -11,19 +11,19 @@ entity! {
     pub struct ChatRoom<'a>("chatRoom") {
         /// The localpart of the room's JID.
         room_name: Option<Cow<'a, str>> => element("roomName"),
-        /// The name people read.
+        /// The display name.
         natural_name: Option<Cow<'a, str>> => element("naturalName"),
         /// What the room is for.
         description: Option<Cow<'a, str>> => element("description"),
-        /// What one must know to enter.
+        /// The password required to enter.
         password: Option<Secret> => element("password"),
-        /// What is talked about.
+        /// The current subject.
         subject: Option<Cow<'a, str>> => element("subject"),
         /// When the room was created.
         creation_date: Option<Date> => element("creationDate"),
         /// When its settings last changed.
         modification_date: Option<Date> => element("modificationDate"),
-        /// Most occupants at once; 0 is no limit.
+        /// The maximum number of occupants; 0 means unlimited.
         max_users: i32 => element("maxUsers"),
         /// Whether the room outlives its last occupant.
         persistent: bool => element("persistent"),
@@ -39,7 +39,7 @@ entity! {
         can_occupants_invite: bool => element("canOccupantsInvite"),
         /// Whether occupants may change their nickname.
         can_change_nickname: bool => element("canChangeNickname"),
-        /// Whether what is said is archived.
+        /// Whether messages are archived.
         log_enabled: bool => element("logEnabled"),
         /// Whether members may only enter under their registered nickname.
         login_restricted_to_nickname: bool => element("loginRestrictedToNickname"),
@@ -47,7 +47,7 @@ entity! {
         members_only: bool => element("membersOnly"),
         /// Whether only those with voice may speak.
         moderated: bool => element("moderated"),
-        /// The roles whose presence is told to all: moderator, participant, visitor.
+        /// The roles whose presence is broadcast: moderator, participant, visitor.
         broadcast_presence_roles: Option<Vec<Cow<'a, str>>> =>
             wrapped("broadcastPresenceRoles", "broadcastPresenceRole"),
         /// Owners, as bare JIDs.
@@ -56,7 +56,7 @@ entity! {
         admins: Option<Vec<Cow<'a, str>>> => wrapped("admins", "admin"),
         /// Members, as bare JIDs.
         members: Option<Vec<Cow<'a, str>>> => wrapped("members", "member"),
-        /// The banned, as bare JIDs.
+        /// Banned users, as bare JIDs.
         outcasts: Option<Vec<Cow<'a, str>>> => wrapped("outcasts", "outcast"),
         /// Groups whose members are owners, by name.
         owner_groups: Option<Vec<Cow<'a, str>>> => wrapped("ownerGroups", "ownerGroup"),
@@ -72,7 +72,7 @@ entity! {
 }
 
 list! {
-    /// Many chat rooms.
+    /// A list of chat rooms.
     pub struct ChatRooms("chatRooms") {
         /// The rooms.
         chat_rooms: Option<Vec<ChatRoom<'static>>> => bare("chatRooms", "chatRoom")
@@ -82,23 +82,23 @@ list! {
 readable!(ChatRoom<'static>, ChatRooms);
 
 entity! {
-    /// What became of one room.
+    /// The result of creating one room.
     pub struct RoomResult("result") {
         /// The room's name; absent if it had none.
         room_name: Option<String> => element("roomName"),
         /// Success or Failure.
         result_type: Option<String> => element("resultType"),
-        /// In words.
+        /// A description of the result.
         message: Option<String> => element("message"),
     }
 }
 
 entity! {
-    /// What became of each room of many, in the order they were given.
+    /// The results of a bulk creation, in request order.
     pub struct RoomResults("results") {
-        /// The rooms that are there now.
+        /// The rooms that were created.
         success: Vec<RoomResult> => wrapped("success", "result"),
-        /// The rooms that could not be made.
+        /// The rooms that could not be created.
         failure: Vec<RoomResult> => wrapped("failure", "result"),
         /// Always empty.
         other: Vec<RoomResult> => wrapped("other", "result"),

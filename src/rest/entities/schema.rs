@@ -1,4 +1,5 @@
-//! OpenAPI schemas of the entities, from the same descriptions as their bytes.
+//! Builds the OpenAPI schemas of entities, from the descriptions that also drive their
+//! serialization.
 
 use serde_json::{Value, json};
 
@@ -9,8 +10,8 @@ pub fn reference(name: &str) -> Value {
     json!({ "$ref": format!("#/components/schemas/{name}") })
 }
 
-/// An object without properties yet, called `root` in XML. None is `required`, because requests may
-/// leave out each.
+/// An object schema with no properties yet, named `root` in XML. No property is `required`, because
+/// requests may omit any of them.
 pub fn object(root: &str, description: &str) -> Value {
     json!({
         "type": "object",
@@ -29,7 +30,7 @@ pub fn scalar(mut kind: Value, place: &Place, description: &str) -> Value {
     kind
 }
 
-/// A list. The element of a text or number has its name from the list, that of an entity its own.
+/// A list. In XML, scalar items take their element name from the list, and entities keep their own.
 pub fn list(mut item: Value, place: &Place, description: &str) -> Value {
     if item.get("$ref").is_none() {
         item["xml"] = json!({ "name": place.item() });

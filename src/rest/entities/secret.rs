@@ -1,4 +1,4 @@
-//! Passwords on their way through: never printed, compared in constant time.
+//! Passwords in request and response bodies: never printed, and compared in constant time.
 
 use std::fmt;
 
@@ -14,7 +14,7 @@ impl Secret {
         &self.0
     }
 
-    /// The password itself, taken out.
+    /// Consumes the wrapper and returns the password.
     pub fn into_exposed(self) -> String {
         self.0
     }

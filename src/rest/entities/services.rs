@@ -9,13 +9,13 @@ entity! {
         service_name: Option<String> => element("serviceName"),
         /// What the service is for.
         description: Option<String> => element("description"),
-        /// Whether clients do not find the service by looking around.
+        /// Whether the service is hidden from service discovery.
         hidden: bool => element("hidden"),
     }
 }
 
 list! {
-    /// Many chat services.
+    /// A list of chat services.
     pub struct ChatServices("chatServices") {
         // COMPAT(openfire): the key is singular in JSON.
         /// The services.

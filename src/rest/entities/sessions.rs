@@ -12,7 +12,7 @@ entity! {
         username: Option<String> => element("username"),
         /// The resourcepart.
         resource: Option<String> => element("resource"),
-        /// Local on the answering node, else Remote.
+        /// Local if the session is on the responding node, otherwise Remote.
         node: Option<String> => element("node"),
         /// Closed, Connected, Authenticated or Unknown.
         session_status: Option<String> => element("sessionStatus"),
@@ -24,7 +24,7 @@ entity! {
         priority: i32 => element("priority"),
         /// The address of the client.
         host_address: Option<String> => element("hostAddress"),
-        /// The name of that address, or the address again.
+        /// localhost for a loopback address, otherwise the address again.
         host_name: Option<String> => element("hostName"),
         /// When the session began.
         creation_date: Option<Date> => element("creationDate"),
@@ -36,7 +36,7 @@ entity! {
 }
 
 list! {
-    /// Many sessions.
+    /// A list of sessions.
     pub struct Sessions("sessions") {
         /// The sessions.
         sessions: Vec<Session> => bare("sessions", "session")
@@ -44,11 +44,11 @@ list! {
 }
 
 entity! {
-    /// How many sessions there are.
+    /// The number of sessions.
     pub struct SessionsCount("sessions") {
         /// In the whole cluster.
         cluster_sessions: i32 => element("clusterSessions"),
-        /// On the answering node.
+        /// On the responding node.
         local_sessions: i32 => element("localSessions"),
     }
     json { local_sessions, cluster_sessions }

@@ -1,4 +1,4 @@
-//! The kinds of values fields have, each with its XML, its JSON and its schema.
+//! The value types of entity fields, each with its XML form, its JSON form and its schema.
 
 use std::borrow::Cow;
 
@@ -129,7 +129,7 @@ macro_rules! text {
 }
 
 text!(String);
-// Long lists borrow their texts from the state.
+// Long listings borrow their strings from the state.
 text!(Cow<'_, str>);
 
 impl Scalar for Secret {

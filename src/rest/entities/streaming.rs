@@ -12,11 +12,11 @@ use super::xml::XmlWriter;
 /// An entity that is nothing but a list.
 pub trait List: Entity {
     type Item<'a>: Item;
-    /// Where the list is.
+    /// The wire mapping of the list.
     const ITEMS: Place;
 }
 
-/// Writes the bytes that the whole list would have.
+/// Produces the same bytes as serializing the whole list at once.
 #[derive(Debug)]
 pub struct ListWriter<L> {
     out: Writer,
@@ -58,7 +58,7 @@ impl<L: List> ListWriter<L> {
         }
     }
 
-    /// How many bytes [`Self::take`] would give.
+    /// How many bytes [`Self::take`] would return.
     pub fn buffered(&self) -> usize {
         match &self.out {
             Writer::Xml(out) => out.len(),
@@ -74,7 +74,7 @@ impl<L: List> ListWriter<L> {
         }
     }
 
-    /// Ends the list and gives the last bytes.
+    /// Closes the list and returns the remaining bytes.
     pub fn finish(self) -> Vec<u8> {
         match self.out {
             Writer::Xml(mut out) => {

@@ -10,23 +10,24 @@ use super::read::{BadBody, FieldError, Limits};
 use super::secret::Secret;
 
 entity! {
-    /// A user account. In answers the password is never told, name and properties always are.
+    /// A user account. Responses never contain the password, and always contain the name and the
+    /// properties.
     pub struct User<'a>("user") {
         /// The localpart of the user's JID.
         username: Option<Cow<'a, str>> => element("username"),
-        /// The name people read.
+        /// The display name.
         name: Option<Cow<'a, str>> => element("name"),
         /// An email address.
         email: Option<Cow<'a, str>> => element("email"),
-        /// The password; taken, never told.
+        /// The password. Write-only.
         password: Option<Secret> => element("password").unlisted(),
-        /// Free key and value pairs.
+        /// Custom key-value pairs.
         properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
     }
 }
 
 list! {
-    /// Many users.
+    /// A list of users.
     pub struct Users("users") {
         /// The users.
         users: Option<Vec<User<'static>>> => bare("users", "user")
@@ -34,15 +35,15 @@ list! {
 }
 
 entity! {
-    /// A user account as Hearth's own list has it.
+    /// A user account, with its lockout status.
     pub struct Person<'a>("user") {
         /// The localpart of the user's JID.
         username: Option<Cow<'a, str>> => element("username"),
-        /// The name people read.
+        /// The display name.
         name: Option<Cow<'a, str>> => element("name"),
         /// An email address.
         email: Option<Cow<'a, str>> => element("email"),
-        /// Free key and value pairs.
+        /// Custom key-value pairs.
         properties: Option<Vec<Property<'a>>> => wrapped("properties", "property"),
         /// Whether the user is locked out.
         locked: bool => element("locked"),
@@ -50,7 +51,7 @@ entity! {
 }
 
 list! {
-    /// Many of them.
+    /// A list of users with their lockout status.
     pub struct People("users") {
         /// The users.
         users: Option<Vec<Person<'static>>> => bare("users", "user")
@@ -67,10 +68,10 @@ list! {
 
 readable!(User<'static>, Users, UserGroups);
 
-/// What creating users takes: one user, or many at once.
+/// The body of a request that creates users: one user, or a list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NewUsers {
-    /// A user by itself.
+    /// A single user.
     One(User<'static>),
     /// A list of users, possibly empty.
     Many(Vec<User<'static>>),
@@ -92,8 +93,8 @@ impl Readable for NewUsers {
 }
 
 impl NewUsers {
-    /// The user, if it is just one: COMPAT(openfire): the documented form of many is also sent
-    /// where one belongs.
+    /// The user, if there is exactly one. COMPAT(openfire): clients also send the documented list
+    /// form where a single user is expected.
     pub fn single(self) -> Option<User<'static>> {
         match self {
             Self::One(user) => Some(user),

@@ -1,4 +1,4 @@
-//! vCards: not an entity but a document of their own, kept as the client sent it.
+//! Validates vCard bodies. A vCard is not an entity: it is stored as the client sent it.
 
 use super::read::{BadBody, FieldError, Limits};
 use super::xml;
@@ -6,9 +6,9 @@ use super::xml;
 /// The namespace of vCards (XEP-0054).
 const NAMESPACE: &str = "vcard-temp";
 
-/// Checks that `bytes` are a vCard and returns its element as sent, without XML declaration and
-/// whatever else stands around it. Refused are malformed documents, document types, and any other
-/// root element.
+/// Checks that `bytes` are a vCard and returns its element as sent, without the XML declaration or
+/// other surrounding content. Rejects malformed documents, document type declarations, and any
+/// other root element.
 pub fn read(bytes: &[u8], limits: &Limits) -> Result<String, BadBody> {
     let document = xml::parse(bytes, limits)?;
     if document.root.name != "vCard" || document.namespace != NAMESPACE {

@@ -38,7 +38,7 @@ fn abbreviated(text: &str) -> String {
     }
 }
 
-/// The error for a refusal that no handler has worded: another client changed the state between the
+/// The error for a refusal that no handler has mapped: another client changed the state between the
 /// upload and the execution of the line, or the line comes from a CSV file.
 pub fn of_refusal(refusal: &Refusal) -> Flaw {
     let (missing, exists) = (StatusCode::NOT_FOUND, StatusCode::CONFLICT);

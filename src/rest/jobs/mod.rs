@@ -1,4 +1,4 @@
-//! Jobs: many requests in one upload. `/hearth/v1/jobs`
+//! Bulk jobs, which run many requests from one upload: `/hearth/v1/jobs`.
 
 mod errors;
 mod lines;
@@ -34,7 +34,7 @@ pub async fn create(mut call: Call) -> Result<Answer> {
         None | Some("stop") => true,
         Some("continue") => false,
         Some(other) => {
-            let message = "onError is stop or continue";
+            let message = "onError must be stop or continue";
             return Err(ApiError::illegal(message, other));
         }
     };
@@ -85,7 +85,8 @@ pub async fn create(mut call: Call) -> Result<Answer> {
     Ok(Answer::json(StatusCode::ACCEPTED, &submitted))
 }
 
-/// Whether the lines that have arrived are kept for a retry. After a timeout one may be under way.
+/// Whether the lines received so far are kept for a retry. After a timeout, a retry may already be
+/// in progress.
 fn is_resumable(error: &ApiError, call: &Call) -> bool {
     match error.status {
         StatusCode::SERVICE_UNAVAILABLE => true,
@@ -110,7 +111,7 @@ async fn complete_dry_run(call: &Call, intake: &mut Intake<'_>) -> Result<()> {
     Ok(())
 }
 
-/// Adds the rows of a CSV list to the job. Reports how the list was read.
+/// Adds the rows of a CSV file to the job, and reports how the file was parsed.
 async fn take_table(
     call: &mut Call,
     upload: Upload,
@@ -195,7 +196,7 @@ fn refused(error: &ServiceError, given: &str) -> Option<ApiError> {
     is_absent.then(|| absent(given))
 }
 
-/// The job that the path names. A key sees only its own.
+/// The job in the path. An API key sees only its own jobs.
 fn find<'s>(call: &Call, state: &'s State) -> Result<(u64, &'s Arc<Job>)> {
     let number = call.param(0).parse().ok();
     let found = number.and_then(|number| Some((number, state.jobs.get(number)?)));
@@ -226,7 +227,7 @@ fn entity(number: u64, job: &Job) -> body::Job {
     }
 }
 
-/// The lines that failed, with the errors as the API words them.
+/// The failed lines, with their API errors.
 fn failed(state: &State, job: u64) -> Vec<JobFailure> {
     let failure = |(line, why): (u64, &Arc<Failure>)| {
         let error = match &**why {

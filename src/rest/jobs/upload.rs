@@ -1,4 +1,4 @@
-//! Reads an upload while it comes, line by line.
+//! Reads a streamed upload line by line.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::transcoder::{InvalidUtf16, Transcoder};
 use crate::http::reading::BodyError;
 use crate::rest::request::Deadline;
 
-/// The most bytes in an upload.
+/// The maximum size of an upload, in bytes.
 const UPLOAD_MAX: usize = 256 << 20;
 
 #[derive(Debug)]
@@ -36,19 +36,19 @@ pub struct Upload {
     payload: Payload,
     transcoder: Transcoder,
     buffer: BytesMut,
-    /// Up to where the buffer has no end of a line.
+    /// How many bytes of the buffer are known to contain no line break.
     seen: usize,
     read: usize,
     is_over: bool,
-    /// How long a client may be silent.
+    /// How long the client may send nothing.
     patience: Duration,
-    /// Is put off as long as something comes.
+    /// Extended whenever data arrives.
     deadline: Deadline,
     longest: usize,
 }
 
 impl Upload {
-    /// No line may be longer than `longest` bytes.
+    /// No line may be longer than `max_line_bytes`.
     pub fn new(payload: Payload, patience: Duration, deadline: Deadline, longest: usize) -> Self {
         Self {
             payload,
@@ -63,10 +63,10 @@ impl Upload {
         }
     }
 
-    /// The next line, without its end. UTF-16 is converted to UTF-8.
+    /// The next line, without its line feed. UTF-16 is converted to UTF-8.
     ///
     /// # Errors
-    /// See [`UploadError`].
+    /// The upload is too large, stalls, breaks off, or is invalid UTF-16.
     pub async fn line(&mut self) -> Result<Option<Bytes>, UploadError> {
         loop {
             let behind = self.buffer.get(self.seen..).unwrap_or_default();
@@ -90,7 +90,7 @@ impl Upload {
         }
     }
 
-    /// The next bytes that arrive; none at the end.
+    /// The next chunk; empty at the end of the upload.
     async fn chunk(&mut self) -> Result<Bytes, BodyError> {
         let piece = timeout(self.patience, self.payload.next()).await;
         self.deadline.put_off();
@@ -106,10 +106,10 @@ impl Upload {
         }
     }
 
-    /// All of it as it was sent, if that is not more than `most` bytes.
+    /// Reads the whole upload without transcoding it.
     ///
     /// # Errors
-    /// See [`BodyError`].
+    /// The upload exceeds `max_bytes`, stalls or breaks off.
     pub async fn whole(mut self, most: usize) -> Result<Bytes, BodyError> {
         while !self.is_over {
             let chunk = self.chunk().await?;

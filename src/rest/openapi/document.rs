@@ -1,4 +1,5 @@
-//! Writes a document from the tables of routes, the descriptions of entities and the reference.
+//! Builds an OpenAPI document from the routing tables, the entity descriptions and the reference
+//! texts.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -12,13 +13,14 @@ use crate::rest::entities::{self, Admins, Entity, Members, Outcasts, Owners};
 use crate::rest::routes::{Base, Route};
 use crate::rest::server::auth::Kinds;
 
-/// Generators of clients for Java, Python and others read this version, and few read a newer one.
+/// Client generators for Java, Python and other languages support this version, and few support a
+/// newer one.
 const VERSION: &str = "3.0.3";
-/// The names of the credentials.
+/// The names of the security schemes.
 pub const BASIC: &str = "AdminAccount";
 pub const SECRET: &str = "SecretKey";
 
-/// What a document is about, and what it says of it.
+/// The inputs of one document: the API, its credential types and its reference texts.
 pub struct Subject {
     pub base: Base,
     /// The credentials that are accepted.
@@ -47,10 +49,10 @@ impl Subject {
         self.text(heading).map_or("", |text| &text.about)
     }
 
-    /// The title, the address of the server, and what all paths begin with.
+    /// The title, the server URL, and the prefix of all paths.
     const fn names(&self) -> [&'static str; 3] {
         match self.base {
-            // Clients that were made of Openfire's document know this server.
+            // Clients generated from Openfire's document expect this server URL.
             Base::Openfire => ["Openfire REST API", "/plugins", "/restapi/v1"],
             Base::Hearth => ["Hearth API", "/hearth/v1", ""],
         }
@@ -117,10 +119,10 @@ impl Subject {
         entities.chain(self.schemas.take()).collect()
     }
 
-    /// The schema with what the reference says, and with an example of each field.
+    /// Adds the reference text and the field examples to a schema.
     fn described(&self, name: &str, mut schema: Value) -> Value {
         if name == "User" {
-            schema["properties"]["password"]["writeOnly"] = true.into(); // in no answer
+            schema["properties"]["password"]["writeOnly"] = true.into(); // never in a response
         }
         if name == Members::NAME {
             add_other_affiliations(&mut schema);

@@ -103,7 +103,7 @@ pub fn parameters(route: &Route, endpoint: &Endpoint) -> Vec<Value> {
         all.push(parameter("Idempotency-Key", about, false));
     }
     if reads_state(endpoint) {
-        let about = "With `local`, the node answers from its own state, which may be stale";
+        let about = "With `local`, the node responds from its own state, which may be stale";
         let mut consistency = parameter("X-Hearth-Consistency", about, false);
         consistency["schema"]["enum"] = json!(["local"]);
         all.push(consistency);

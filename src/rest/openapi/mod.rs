@@ -1,5 +1,5 @@
-//! The OpenAPI documents, written from the routes that serve, and the page that shows them. They are
-//! the reference of the API: there is one for Openfire's and one for what only Hearth has.
+//! Generates the OpenAPI documents from the routing tables, and serves the Swagger UI page. There
+//! is one document for Openfire's API and one for Hearth's own.
 
 mod callback;
 mod content;
@@ -28,13 +28,13 @@ use document::Subject;
 
 pub use page::{DOCS, File, file};
 
-/// A document in both forms.
+/// A document as JSON and as YAML.
 struct Written {
     json: Bytes,
     yaml: Bytes,
 }
 
-/// Each document is written once for each choice of credentials.
+/// Each document is rendered once for each set of accepted credential types.
 static WRITTEN: [[OnceLock<Written>; 3]; 2] = [const { [const { OnceLock::new() }; 3] }; 2];
 
 /// `GET /openapi.yaml`

@@ -1,4 +1,5 @@
-//! Describes an endpoint: what it takes and answers, with every status that it can answer.
+//! Describes an endpoint as an OpenAPI operation: its parameters, its body, and every status that
+//! it can return.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +106,7 @@ fn responses(
     let success = content::success(&subject.schemas, endpoint.gives);
     add(endpoint.success, reason(endpoint.success), success);
     if matches!(endpoint.gives, Gives::Vcard) {
-        add(204, "There is none", None);
+        add(204, "The user has no vCard", None);
     }
     if endpoint.is_read() && headers::is_conditional(route, endpoint) {
         add(304, reason(304), None);
@@ -124,19 +125,20 @@ fn responses(
     responses
 }
 
-/// The statuses of refusal: those of the endpoint, and those of the checks before it.
+/// The error statuses of an endpoint: its own, and those of the checks that run before its handler.
 pub fn refusals(route: &Route, endpoint: &Endpoint) -> BTreeSet<u16> {
-    // The target or a parameter cannot be read; a fault of the server; it cannot answer now.
+    // Any request can have an invalid target or parameter, hit an internal error, or find the
+    // cluster unavailable.
     let mut all = BTreeSet::from([400, 500, 503]);
     all.extend(endpoint.refusals);
     if endpoint.access == Access::Admin {
         all.extend([401, 403, 429]);
     }
     if endpoint.method != Method::GET {
-        all.insert(422); // an Idempotency-Key that was used before, for something else
+        all.insert(422); // an Idempotency-Key that was used for a different request
     }
     if endpoint.can_be_tried {
-        all.extend([409, 413]); // the state refuses the write, or it costs more than a log entry may
+        all.extend([409, 413]); // the state machine refuses the write, or it exceeds a log entry's budget
     }
     if headers::is_conditional(route, endpoint) {
         all.insert(412);

@@ -1,14 +1,14 @@
-//! The documentation page: Swagger UI from within the program, so that it needs no other server.
+//! The API documentation page: Swagger UI, embedded in the binary so that it needs no other server.
 
 use bytes::Bytes;
 use miniz_oxide::inflate::decompress_to_vec_with_limit;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED as ARCHIVE;
 
-/// Where the page is.
+/// The path of the page.
 pub const DOCS: &str = "/plugins/restapi/docs";
 
 const INDEX: &str = include_str!("page.html");
-/// What gzip has before the compressed bytes.
+/// The gzip header.
 const HEAD: [u8; 10] = [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 0xFF];
 
 /// A file of the page.
@@ -21,7 +21,7 @@ pub struct File {
 }
 
 impl File {
-    /// The same without compression.
+    /// The file, decompressed.
     pub fn unpacked(self) -> Option<Self> {
         if !self.gzipped {
             return Some(self);
@@ -60,15 +60,15 @@ pub fn file(name: &str) -> Option<File> {
     })
 }
 
-/// A file from a ZIP archive, as gzip. Both hold the same compressed bytes; only what is before and
-/// behind them differs (RFC 1952).
+/// Extracts a file from a ZIP archive as gzip without recompressing it: both formats hold the same
+/// DEFLATE stream, and only the header and trailer differ (RFC 1952).
 fn gzip(mut archive: &[u8], name_end: &str) -> Option<Bytes> {
     loop {
         let header: &[u8; 30] = archive.first_chunk()?;
         let short = |at: usize| usize::from(u16::from_le_bytes([header[at], header[at + 1]]));
         let long = |at: usize| short(at) | short(at + 2) << 16;
         if !header.starts_with(b"PK\x03\x04") {
-            return None; // the files end here, and their list begins
+            return None; // the central directory begins here
         }
         let (packed, name, extra) = (long(18), short(26), short(28));
         let (name, rest) = archive.get(30..)?.split_at_checked(name)?;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::rest::routes::Parameter;
 
-/// What a name in a path stands for, with an example.
+/// The description and an example of each path parameter.
 const NAMES: [(&str, &str, &str); 18] = [
     ("username", "A user, by name or by JID", "mira"),
     ("groupName", "A group; letter case matters", "Night Shift"),
@@ -23,7 +23,7 @@ const NAMES: [(&str, &str, &str); 18] = [
         "The `nodeID` of a node",
         "0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50",
     ),
-    ("affiliation", "One of the four lists of a room", "members"),
+    ("affiliation", "One of the four affiliation lists of a room", "members"),
     ("id", "The `id` of the node or device", "3"),
     ("file", "The `id` of an uploaded file", "4711"),
     ("name", "An API key", "portal"),
@@ -37,12 +37,12 @@ const NAMES: [(&str, &str, &str); 18] = [
     ),
     (
         "node",
-        "A node of publish-subscribe",
+        "A PubSub node",
         "urn:xmpp:bookmarks:1",
     ),
     ("item", "The `id` of an item", "tea@conference.example.org"),
 ];
-/// What the segment `{affiliation}` can be; its other spellings are for old clients.
+/// The values of `{affiliation}`. Its other spellings exist only for old clients.
 const AFFILIATIONS: [&str; 4] = ["owners", "admins", "members", "outcasts"];
 
 pub fn path_parameter(name: &str) -> Value {

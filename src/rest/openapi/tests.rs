@@ -60,7 +60,7 @@ fn every_route_but_its_own_is_described() {
     }
 }
 
-/// Otherwise a text would be about nothing, and nobody would see it.
+/// Otherwise a text under a stale heading would silently disappear from the document.
 #[test]
 fn the_reference_is_about_what_there_is() {
     for base in Base::ALL {

@@ -1,5 +1,5 @@
-//! The legacy User Service in the document. It is no route of the API: it answers everything by
-//! itself, with its own errors.
+//! Describes the legacy User Service in the OpenAPI document. It is not in the routing tables: it
+//! handles requests itself, with its own error format.
 
 use serde_json::{Map, Value, json};
 
@@ -15,7 +15,7 @@ const PARAMETERS: [(&str, &str); 8] = [
     ("username", "The user; needed unless `type` is `grouplist`"),
     ("password", "The password of the user"),
     ("name", "The name of the user or contact"),
-    ("email", "The mail address of the user"),
+    ("email", "The email address of the user"),
     ("groups", "Names of groups, separated by commas"),
     ("item_jid", "The JID of the contact"),
     ("subscription", "-1 remove, 0 none, 1 to, 2 from, 3 both"),
@@ -32,7 +32,7 @@ pub fn path(subject: &Subject) -> (String, Value) {
 fn operation(method: &str, about: &str) -> Value {
     json!({
         "tags": [TAG],
-        "summary": "Change users, contacts and groups by query parameters",
+        "summary": "Manage users, rosters and groups with query parameters",
         "description": about,
         "operationId": format!("{method}Userservice"),
         "parameters": parameters(),

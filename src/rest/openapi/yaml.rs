@@ -1,4 +1,4 @@
-//! Writes a JSON value as YAML 1.2 in block style. Texts are quoted as in JSON, which YAML reads
+//! Writes a JSON value as YAML 1.2 in block style. Strings are quoted as in JSON, which YAML reads
 //! the same way.
 
 use serde_json::Value;
@@ -10,7 +10,7 @@ pub fn write(value: &Value) -> String {
     out
 }
 
-/// Something on lines of its own, indented by `depth`.
+/// Writes a value on its own lines, indented by `depth`.
 fn block(value: &Value, depth: usize, out: &mut String) {
     match value {
         Value::Object(members) if !members.is_empty() => {
@@ -36,7 +36,8 @@ fn block(value: &Value, depth: usize, out: &mut String) {
     }
 }
 
-/// What follows a key or a dash: a scalar (or nothing at all) on the same line, the rest below it.
+/// Writes what follows a key or a dash: a scalar or an empty collection on the same line, anything
+/// else below it.
 fn after(value: &Value, depth: usize, out: &mut String) {
     let nested = value.as_object().is_some_and(|members| !members.is_empty())
         || value.as_array().is_some_and(|items| !items.is_empty());
@@ -54,7 +55,7 @@ fn indent(depth: usize, out: &mut String) {
     out.extend(std::iter::repeat_n("  ", depth));
 }
 
-/// A key, bare where it can only be read as a text.
+/// A key, unquoted if YAML can only read it as a string.
 fn name(key: &str) -> String {
     let plain = key.starts_with(|c: char| c.is_ascii_alphabetic() || c == '$')
         && key.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'$');

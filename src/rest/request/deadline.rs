@@ -1,4 +1,4 @@
-//! How long a request may take.
+//! The request timeout, which a handler can extend while it makes progress.
 
 use std::cell::Cell;
 use std::pin::pin;
@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-/// When a request has taken too long. A handler with much to do puts it off while it gets on, so
-/// only a request that is stuck meets it.
+/// The time at which a request times out. A long-running handler extends it whenever it makes
+/// progress, so only a stuck request reaches it.
 #[derive(Clone, Debug)]
 pub struct Deadline {
     patience: Duration,
@@ -21,12 +21,12 @@ impl Deadline {
         Self { patience, at }
     }
 
-    /// Begins the time anew.
+    /// Restarts the timeout.
     pub fn put_off(&self) {
         self.at.set(Instant::now() + self.patience);
     }
 
-    /// What the work comes to; `None` if it takes too long.
+    /// Runs `work` to completion; `None` if the deadline passes first.
     pub async fn limit<F: Future>(&self, work: F) -> Option<F::Output> {
         let mut work = pin!(work);
         loop {

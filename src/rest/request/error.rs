@@ -1,4 +1,4 @@
-//! Errors as clients see them: always the standard entity.
+//! API errors, and the default mapping from service errors to them.
 
 use std::borrow::Cow;
 
@@ -8,7 +8,7 @@ use crate::actions::ServiceError;
 use crate::state::Refusal;
 use crate::telemetry::LogRateLimit;
 
-/// A status and the three texts of the standard entity.
+/// An HTTP status with the three fields of the standard error entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiError {
     pub status: StatusCode,
@@ -17,11 +17,11 @@ pub struct ApiError {
     pub message: Cow<'static, str>,
     /// What the error is about. `None` leaves the member out.
     pub resource: Option<String>,
-    /// After how many seconds to ask again.
+    /// The `Retry-After` header, in seconds.
     pub retry_after: Option<u32>,
-    /// The methods that the path has, for 405.
+    /// The `Allow` header of a 405.
     pub allow: Option<String>,
-    /// Other headers of the answer.
+    /// Other response headers.
     pub headers: Box<[(&'static str, String)]>,
 }
 
@@ -69,7 +69,8 @@ impl ApiError {
         Self::new(StatusCode::CONFLICT, exception, message, resource)
     }
 
-    /// An error that Openfire leaves to its web server: the reason phrase, about the path.
+    /// An error that Openfire leaves to its web server. The message is the reason phrase, and the
+    /// resource is the path.
     pub fn plain(status: StatusCode, path: &str) -> Self {
         let exception = match status {
             StatusCode::UNAUTHORIZED => "NotAuthorizedException",
@@ -89,7 +90,7 @@ impl ApiError {
         Self::new(status, exception, message, path)
     }
 
-    /// Names the path in errors about conditions and permission, which handlers do not know.
+    /// Sets the path as the resource of 403 and 412 errors that have none.
     #[must_use]
     pub fn about(mut self, path: &str) -> Self {
         let is_shared = matches!(
@@ -109,13 +110,13 @@ impl ApiError {
     }
 }
 
-/// The answer to an error of an action. `own` has those that an endpoint words in its own way; the
-/// others are the same everywhere.
+/// Maps a service error to an API error. `specific` handles the errors that an endpoint words
+/// differently; the others get the default mapping.
 pub fn map(error: ServiceError, own: impl FnOnce(&ServiceError) -> Option<ApiError>) -> ApiError {
     own(&error).unwrap_or_else(|| error.into())
 }
 
-/// The answer to an error of an action, as it is the same everywhere.
+/// The default mapping of service errors.
 impl From<ServiceError> for ApiError {
     fn from(error: ServiceError) -> Self {
         static LIMIT: LogRateLimit = LogRateLimit::new();
@@ -142,9 +143,9 @@ impl From<ServiceError> for ApiError {
                 message: refusal.to_string().into(),
                 ..Self::plain(StatusCode::FORBIDDEN, "")
             },
-            // It may have been carried out: the client should look, not repeat it.
+            // The write may have been applied: the client should check rather than repeat it.
             ServiceError::Refused(Refusal::TooLate) => {
-                unavailable("The request took too long and may have been carried out")
+                unavailable("The request took too long and may have been applied")
             }
             ServiceError::Refused(refusal) => {
                 Self::conflict("NotAllowedException", refusal.to_string(), "")
@@ -157,21 +158,21 @@ impl From<ServiceError> for ApiError {
             ServiceError::TooLarge => Self::plain(StatusCode::PAYLOAD_TOO_LARGE, ""),
             ServiceError::Unavailable(why) => {
                 if let Some(left_out) = LIMIT.due() {
-                    tracing::warn!(%why, left_out, "answered 503: the cluster cannot answer");
+                    tracing::warn!(%why, left_out, "responded with 503: the cluster is unavailable");
                 }
                 unavailable("The cluster cannot answer now")
             }
             ServiceError::NotNow(why) => unavailable(why),
             ServiceError::Overloaded => unavailable("Too many requests are waiting already"),
             ServiceError::Internal(why) => {
-                tracing::error!(why, "answered 500");
+                tracing::error!(why, "responded with 500");
                 Self::plain(StatusCode::INTERNAL_SERVER_ERROR, "")
             }
         }
     }
 }
 
-/// 503, with the advice to ask again after a second.
+/// 503 with `Retry-After: 1`.
 fn unavailable(message: impl Into<Cow<'static, str>>) -> ApiError {
     ApiError {
         message: message.into(),

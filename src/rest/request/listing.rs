@@ -1,7 +1,7 @@
-//! Lists of entities, however long they are.
+//! List responses of any length.
 //!
-//! A short list is one piece with a `Content-Length`. A long one is written while it is sent, so it
-//! costs no memory of its own, and other requests get their turn between two pieces.
+//! A short list is sent as one chunk with a `Content-Length`. A long one is encoded while it is
+//! sent, so it needs no memory of its own, and it yields to other requests between chunks.
 
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -16,9 +16,9 @@ use crate::actions::pages::FieldType;
 use crate::base::jid::{Jid, Localpart};
 use crate::rest::entities::{Format, Item, Layout, List, ListWriter};
 
-/// A piece is sent when it has this many bytes.
+/// A chunk is sent once it has this many bytes.
 const PIECE: usize = 32 * 1024;
-/// A piece ends when so many records were looked at, wanted or not.
+/// A chunk ends after this many records were scanned, whether or not they matched.
 const RECORDS: usize = 1024;
 
 /// Receives the next rows of a list.
@@ -30,8 +30,8 @@ pub enum Piece<'p, L> {
 }
 
 impl<L: List> Piece<'_, L> {
-    /// Takes the `item` of each record, if it has one, until the piece is full. The key of the
-    /// last record is where the next piece goes on; there is none at the end of the list.
+    /// Adds the `item` of each record, if it has one, until the chunk is full. Returns the key of
+    /// the last record, after which the next chunk resumes; `None` at the end of the list.
     pub fn fill<'r, K: Clone + 'r, V>(
         &mut self,
         records: impl Iterator<Item = (&'r K, V)>,
@@ -87,7 +87,7 @@ impl Resume for () {
 enum Source {
     /// The whole list, which is streamed if it is long.
     Streamed,
-    /// The whole list, which is sent in one piece.
+    /// The whole list, which is sent as one chunk.
     Buffered,
     /// Only the rows of the request's `PageRange`.
     Range { has_more: bool },
@@ -103,7 +103,7 @@ struct Records<L, K, F> {
 }
 
 impl<L: List, K, F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K>> Records<L, K, F> {
-    /// Fills one piece. Returns false at the end of the list.
+    /// Fills one chunk. Returns false at the end of the list.
     fn advance(&mut self, mut piece: Piece<L>) -> bool {
         if !self.is_finished {
             self.after = (self.fill)(self.after.as_ref(), &mut piece);
@@ -112,7 +112,7 @@ impl<L: List, K, F: FnMut(Option<&K>, &mut Piece<L>) -> Option<K>> Records<L, K,
         !self.is_finished
     }
 
-    /// The next bytes that are not empty, and the writer unless they are the last.
+    /// The next non-empty chunk, with the writer unless it is the last one.
     async fn next_piece(&mut self, mut writer: ListWriter<L>) -> (Bytes, Option<ListWriter<L>>) {
         loop {
             tokio::task::yield_now().await;
@@ -203,8 +203,8 @@ fn from_iterator<L: List + 'static>(
     })
 }
 
-/// The list that `fill` produces, piece by piece. It is given the key at which the last piece or
-/// page ended.
+/// The list that `fill` produces, chunk by chunk. `fill` receives the key at which the previous
+/// chunk or page ended.
 pub fn records<L: List + 'static, K: Resume + 'static>(
     format: Format,
     fill: impl FnMut(Option<&K>, &mut Piece<L>) -> Option<K> + 'static,

@@ -1,4 +1,4 @@
-//! A request on its way to its handler, and what the handler answers.
+//! The request that a handler receives ([`Call`]), and the response that it returns.
 
 mod deadline;
 pub mod error;
@@ -31,7 +31,7 @@ use path::Query;
 pub use deadline::Deadline;
 use rows::{PageRange, Rows};
 
-/// Headers that a handler adds to its answer.
+/// Headers that a handler adds to its response.
 #[derive(Clone, Debug, Default)]
 pub struct Headers(Rc<RefCell<Vec<(&'static str, String)>>>);
 
@@ -51,43 +51,44 @@ pub struct Call {
     pub caller: Caller,
     /// The path as received, for errors about the whole request.
     pub path: String,
-    /// The names in the path as received, in the order of the route.
+    /// The path parameters as received, in route order.
     pub params: Vec<String>,
     /// The user that the path names.
     pub user: PathUser,
     pub query: Query,
     pub body: Bytes,
-    /// The body, if the handler reads it.
+    /// The streamed body, for handlers that read it themselves.
     pub upload: Option<Payload>,
-    /// Whether the body is a table in CSV.
+    /// Whether the body is CSV.
     pub is_table: bool,
     /// The format of the body; `None` without a Content-Type.
     pub content: Option<Format>,
-    /// The format of the answer.
+    /// The format of the response.
     pub accept: Format,
-    /// Whether this node's state will do, however old it is.
+    /// Whether the client accepts this node's local state, which may be stale.
     pub local_reads: bool,
     pub deadline: Deadline,
-    /// More headers of the answer.
+    /// Additional response headers.
     pub headers: Headers,
-    /// The state that the answer must show, if it has an entity tag or is one of several pages.
+    /// The snapshot that the response must reflect, if it has an entity tag or is one of several
+    /// pages.
     pub read: Option<Arc<State>>,
     /// Set if the client wants one page of a list.
     pub page: Option<PageRange>,
     /// The log index of the first state that the handler has read.
     pub shown: Rc<Cell<Option<u64>>>,
-    /// If the client wants server-sent events.
+    /// Set if the client requested server-sent events.
     pub live: Option<Live>,
 }
 
 /// A request for server-sent events.
 pub struct Live {
-    /// The last one that the client has (`Last-Event-ID`).
+    /// The last event that the client received (`Last-Event-ID`).
     pub last_event: Option<String>,
 }
 
 impl Call {
-    /// The `n`th name in the path, as received.
+    /// The `n`th path parameter, as received.
     pub fn param(&self, n: usize) -> &str {
         self.params.get(n).map_or("", String::as_str)
     }
@@ -100,7 +101,7 @@ impl Call {
         self.read_with(T::decode)
     }
 
-    /// As [`Call::read`], with a reader for the body.
+    /// Like [`Call::read`], with a custom decoder.
     ///
     /// # Errors
     /// 400 when the body cannot be read.
@@ -126,10 +127,11 @@ impl Call {
         }
     }
 
-    /// The state with every write that was acknowledged so far, unless local reads will do.
+    /// The state for a linearizable read, which includes every acknowledged write, unless the
+    /// client accepts local reads.
     ///
     /// # Errors
-    /// 503 without a majority.
+    /// 503 without a quorum.
     pub async fn state(&self) -> Result<Arc<State>> {
         let state = match &self.read {
             Some(state) => Arc::clone(state),
@@ -150,7 +152,7 @@ impl Call {
     }
 }
 
-/// What a handler answers when it succeeds.
+/// A handler's successful response.
 pub enum Answer {
     /// A status without a body.
     Empty(StatusCode),
@@ -159,22 +161,22 @@ pub enum Answer {
         content_type: &'static str,
         bytes: Bytes,
     },
-    /// A body that is written while it is sent.
+    /// A body that is generated while it is sent.
     Stream {
         content_type: &'static str,
-        /// None of them may be empty.
+        /// No chunk may be empty.
         pieces: LocalBoxStream<'static, Bytes>,
     },
     /// A list that is not encoded yet, so that it can be paginated.
     List(Box<dyn Rows>),
-    /// A file for the client to keep. If it cannot be completed, the connection breaks.
+    /// A file download. If it cannot be completed, the connection is aborted.
     Download(Download),
-    /// Server-sent events, for as long as the client wants them.
+    /// Server-sent events, until the client disconnects.
     Live(LocalBoxStream<'static, Bytes>),
 }
 
 impl Answer {
-    /// For clients of Hearth's own endpoints, which all read JSON. The keys are sorted.
+    /// A JSON response for Hearth's own endpoints. The keys are sorted.
     pub fn json(status: StatusCode, body: &impl Serialize) -> Self {
         Self::Body {
             status,

@@ -1,8 +1,7 @@
-//! Which format a request comes in and which its answer takes.
+//! Content negotiation: the format of a request body, and of its response.
 //!
-//! Parameters such as `charset` are ignored: all bytes are UTF-8. Bodies are never compressed,
-//! whatever `Accept-Encoding` says, and never taken for compressed, whatever `Content-Encoding`
-//! says.
+//! Parameters such as `charset` are ignored, and responses are UTF-8. `Accept-Encoding` and
+//! `Content-Encoding` are ignored too: bodies are never compressed or decompressed.
 
 use crate::rest::entities::Format;
 
@@ -13,7 +12,7 @@ const BEST: u16 = 1000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Accept {
     ranges: Vec<Range>,
-    /// Whether the headers said anything at all.
+    /// Whether the request has a non-empty Accept header.
     present: bool,
 }
 
@@ -23,7 +22,7 @@ struct Range {
     quality: u16,
 }
 
-/// The part of a media range that matters here; the more exact, the greater.
+/// What a media range matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Covers {
     /// `*/*`
@@ -32,12 +31,12 @@ enum Covers {
     Application,
     /// Exactly one of our formats.
     Exactly(Format),
-    /// Something we do not have.
+    /// A media type that the API does not support.
     Nothing,
 }
 
 impl Covers {
-    /// How exactly this names `format`; `None` if not at all.
+    /// How specifically this range matches `format`; `None` if it does not.
     fn exactness(self, format: Format) -> Option<u8> {
         match self {
             Self::Exactly(named) => (named == format).then_some(2),
@@ -48,7 +47,7 @@ impl Covers {
     }
 }
 
-/// How well a format suits: quality first, then exactness, then place in the header.
+/// The preference for a format: quality first, then specificity, then position in the header.
 type Rank = (u16, u8, std::cmp::Reverse<usize>);
 
 impl Accept {
@@ -66,8 +65,8 @@ impl Accept {
         }
     }
 
-    /// The format of a success body: XML if the client does not care; `None` if it takes neither
-    /// (406).
+    /// The format of a success body: XML if the client has no preference; `None` if it accepts
+    /// neither (406).
     pub fn success(&self) -> Option<Format> {
         if !self.present {
             return Some(Format::Xml);
@@ -75,13 +74,13 @@ impl Accept {
         self.best(|_| true)
     }
 
-    /// Whether the client takes XML, for the resources that have no other format.
+    /// Whether the client accepts XML, for resources that have no other format.
     pub fn takes_xml(&self) -> bool {
         !self.present || self.rank(Format::Xml, |_| true).is_some()
     }
 
-    /// The format of an error: what Accept names, else that of the request body, else XML.
-    /// Wildcards name nothing.
+    /// The format of an error: one that Accept names explicitly, else that of the request body,
+    /// else XML. Wildcards do not count.
     pub fn error(&self, content_type: Option<&str>) -> Format {
         let of_body = || content_type.and_then(|value| body(value).ok());
         let named = self.best(|covers| matches!(covers, Covers::Exactly(_)));
@@ -97,7 +96,7 @@ impl Accept {
         }
     }
 
-    /// The rank that the most exact range for `format` gives it; quality zero refuses it.
+    /// The rank of `format` according to its most specific range. Quality zero excludes it.
     fn rank(&self, format: Format, counts: impl Fn(Covers) -> bool) -> Option<Rank> {
         let ranges = self
             .ranges
@@ -142,7 +141,7 @@ fn range(text: &str) -> Option<Range> {
     })
 }
 
-/// A quality in thousandths; what is no number counts as the best, as if it were not there.
+/// A quality value in thousandths. An invalid one counts as 1, as if it were absent.
 fn quality(text: &str) -> u16 {
     let value: f32 = text.parse().unwrap_or(1.0);
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
@@ -162,16 +161,16 @@ fn format(essence: &str) -> Option<Format> {
 /// Why a Content-Type cannot be used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadContentType {
-    /// No media type at all: 400.
+    /// Not a valid media type: 400.
     #[error("the Content-Type is malformed")]
     Malformed,
-    /// A media type no body may have: 415.
+    /// A media type that the API does not accept: 415.
     #[error("the Content-Type is not supported")]
     Unsupported,
 }
 
-/// The format of a request body by its Content-Type. A body without the header is unsupported;
-/// whether there is a body is the caller's to know.
+/// The format of a request body according to its Content-Type. The caller checks whether there is a
+/// body, and treats one without the header as unsupported.
 pub fn body(content_type: &str) -> Result<Format, BadContentType> {
     let essence = content_type
         .split(';')

@@ -4,15 +4,15 @@ use percent_encoding::percent_decode_str;
 
 use crate::state::properties::boolean;
 
-/// A path with a percent sign that begins no escape.
+/// A path with an invalid percent-escape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BadPath;
 
-/// The decoded segments of a path below the base. Parameters behind a `;` are dropped, and one
-/// slash at the end is accepted. An encoded slash is part of a name.
+/// The decoded segments of a path below the base. Parameters after a `;` are dropped, and one
+/// trailing slash is accepted. An encoded slash is part of its segment.
 ///
 /// # Errors
-/// A percent sign that begins no escape.
+/// The path has an invalid percent-escape.
 pub fn segments(path: &str) -> Result<Vec<String>, BadPath> {
     let path = path.strip_prefix('/').unwrap_or(path);
     let path = path.strip_suffix('/').unwrap_or(path);
@@ -28,7 +28,7 @@ pub fn segments(path: &str) -> Result<Vec<String>, BadPath> {
     Ok(path.split('/').map(name).collect())
 }
 
-/// Decodes escapes as UTF-8. Invalid UTF-8 becomes U+FFFD, and what is no escape stays.
+/// Percent-decodes as UTF-8. Invalid UTF-8 becomes U+FFFD, and invalid escapes are kept.
 fn decode(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
@@ -43,7 +43,7 @@ const PARAMETERS: usize = 256;
 impl Query {
     /// Reads a query without its `?`, or a form body, which has the same syntax.
     ///
-    /// COMPAT(openfire): a `%` that begins no escape is taken as it is.
+    /// COMPAT(openfire): a `%` that does not start an escape is taken literally.
     pub fn parse(query: &str) -> Self {
         let decode = |text: &str| decode(&text.replace('+', " "));
         let pair = |part: &str| {
@@ -74,7 +74,7 @@ impl Query {
         self.0.iter().map(|(name, value)| (&**name, &**value))
     }
 
-    /// A switch: `true` in any letter case is true, everything else is false.
+    /// A boolean parameter: `true` in any letter case is true, everything else is false.
     pub fn flag(&self, name: &str) -> bool {
         self.get(name).is_some_and(boolean::is_true)
     }

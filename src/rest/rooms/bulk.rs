@@ -1,4 +1,4 @@
-//! Creating many rooms at once, and the room that is named `bulk`.
+//! Bulk room creation, and the endpoints of a room that is itself named `bulk`.
 
 use crate::actions::rooms::Form;
 use crate::actions::{Invalid, ServiceError};
@@ -48,7 +48,7 @@ fn result(room_name: Option<String>, kind: &str, message: String) -> RoomResult 
     }
 }
 
-/// Why a room could not be made, in Openfire's words where it has any.
+/// Why a room could not be created, with Openfire's message where there is one.
 fn reason(error: &ServiceError) -> String {
     match error {
         ServiceError::Refused(Refusal::AffiliatesTwice(who)) => {

@@ -1,4 +1,4 @@
-//! The room that a request names, and the answers if it does not exist.
+//! Resolves the room that a request names, and maps the errors if it does not exist.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ pub fn room<'s>(call: &Call, state: &'s State) -> Result<(Address, &'s Arc<Room>
     found.map_err(|refusal| not_found(service(call), &refusal))
 }
 
-/// 404 about a chat service.
+/// The 404 for an unknown chat service.
 pub fn no_service(given: &str) -> ApiError {
     ApiError::not_found(
         "MUCServiceNotFoundException",
@@ -45,7 +45,7 @@ fn not_found(service: &str, refusal: &Refusal) -> ApiError {
     }
 }
 
-/// The errors that all endpoints of a room share. `about` is the name of the room.
+/// Maps the errors that all room endpoints share.
 pub fn common_error(call: &Call, error: &ServiceError, about: &str) -> Option<ApiError> {
     Some(match error {
         ServiceError::Refused(

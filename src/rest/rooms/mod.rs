@@ -40,13 +40,13 @@ struct Filter {
 enum Kind {
     All,
     Public,
-    /// The query has a kind that Openfire does not know.
+    /// The query has a `type` that Openfire does not know.
     Unknown,
 }
 
 /// A text that the name or the natural name must contain.
 struct Search {
-    /// `None` if it cannot be in a name. It can still be in a natural name.
+    /// `None` if the text is not valid in a room name. It can still match a natural name.
     name: Option<Localpart>,
     /// In lower case.
     natural: String,
@@ -128,7 +128,7 @@ pub async fn get(call: Call) -> Result<Answer> {
     Ok(call.entity(&shown(&call)(entity)))
 }
 
-/// What the caller sees of a room: an API key that cannot change rooms gets no passwords.
+/// Redacts a room for the caller: an API key that cannot change rooms gets no passwords.
 fn shown(call: &Call) -> impl Fn(Entity<'_>) -> Entity<'_> + use<> {
     let sees_passwords = call.caller.has(Scope {
         area: Area::Rooms,
@@ -169,7 +169,7 @@ async fn put(call: &Call, form: Form, message: &'static str, about: &str) -> Res
     put.map_err(|error| map(error, |error| refused(call, error, message, about)))
 }
 
-/// The answers of `POST /chatrooms`.
+/// Maps the errors of `POST /chatrooms`.
 fn refused(
     call: &Call,
     error: &ServiceError,

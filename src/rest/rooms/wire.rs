@@ -57,7 +57,7 @@ pub fn form(room: ChatRoom) -> Form {
 /// The users and the groups with one affiliation.
 type Listed<'r> = (Vec<Cow<'r, str>>, Vec<Cow<'r, str>>);
 
-/// Everybody with an affiliation, in the order of [`Affiliation::ALL`].
+/// The users and groups of each affiliation, in the order of [`Affiliation::ALL`].
 fn listed(room: &Room) -> [Listed<'_>; 4] {
     let mut lists: [Listed; 4] = Default::default();
     for (affiliate, affiliation) in room.affiliations.in_order() {
@@ -73,7 +73,7 @@ fn listed(room: &Room) -> [Listed<'_>; 4] {
     lists
 }
 
-/// Adds the people in the groups to the users.
+/// Adds the members of the groups to the users.
 fn expand_groups<'r>(state: &'r State, (users, groups): &mut Listed<'r>) {
     let mut seen: BTreeSet<Cow<str>> = users.iter().cloned().collect();
     let people = groups

@@ -1,4 +1,5 @@
-//! What the table of routes says of an endpoint: who handles it, and what it takes and answers.
+//! The description of an endpoint in a routing table: its handler, access rules, parameters and
+//! bodies.
 
 use actix_web::http::Method;
 use futures_util::future::LocalBoxFuture;
@@ -25,19 +26,19 @@ pub(super) use handler;
 pub enum Access {
     /// Administrators and holders of the shared secret.
     Admin,
-    /// Everybody, also while the API is disabled.
+    /// Anyone, even while the API is disabled.
     Public,
     /// As [`Access::Public`], unless `rest.openapi_public` is off.
     Document,
 }
 
-/// What an endpoint reads. Entities are named as in the OpenAPI document.
+/// The request body of an endpoint. Entities are named as in the OpenAPI document.
 #[derive(Clone, Copy, Debug)]
 pub enum Takes {
     /// A body is ignored, whatever its type.
     Nothing,
     Entity(&'static str),
-    /// One or many entities: the larger limit for bodies applies.
+    /// One or many entities. The bulk body size limit applies.
     Bulk(&'static str),
     /// A vCard (XEP-0054), in XML only.
     Vcard,
@@ -46,20 +47,21 @@ pub enum Takes {
         body: JsonType,
         is_required: bool,
     },
-    /// Many JSON texts, one on each line.
+    /// Newline-delimited JSON.
     Lines,
-    /// A table in CSV, as spreadsheets save it.
+    /// A CSV file.
     Table,
-    /// The same as [`Takes::Lines`] or [`Takes::Table`], but so long that the handler reads it.
+    /// Like [`Takes::Lines`] or [`Takes::Table`], but streamed to the handler because it can be
+    /// very large.
     Upload,
 }
 
-/// What an endpoint answers with. Entities are named as in the OpenAPI document.
+/// The response body of an endpoint. Entities are named as in the OpenAPI document.
 #[derive(Clone, Copy, Debug)]
 pub enum Gives {
     /// Only a status.
     Nothing,
-    /// XML or JSON, as the client likes.
+    /// XML or JSON, by content negotiation.
     Entity(&'static str),
     /// A vCard (XEP-0054), in XML only.
     Vcard,
@@ -88,17 +90,17 @@ impl Parameter {
     }
 }
 
-/// The parameter of all writes that can be tried.
+/// The query parameter of all writes that support a dry run.
 pub const DRY_RUN: &str = "dryRun";
 pub const TRIES: Parameter = boolean(
     DRY_RUN,
-    "Only say what would be done: the answer is the true one, and nothing changes",
+    "Dry run: return the response that the request would get, without changing anything",
 );
 
-/// The most items on a page.
+/// The maximum number of items on a page.
 pub const PAGE_LIMIT_MAX: usize = 1000;
 
-/// The parameters of all lists.
+/// The pagination, sorting and filtering parameters of all lists.
 static PAGES: [Parameter; 5] = [
     integer(
         "limit",
@@ -106,15 +108,15 @@ static PAGES: [Parameter; 5] = [
     ),
     string(
         "after",
-        "Where the page begins. The `Link` header of the page before has it",
+        "The pagination cursor, from the `Link` header of the previous page",
     ),
     string(
         "sort",
-        "The field that gives the order; `-name` for the other way",
+        "The field to sort by; `-name` sorts in descending order",
     ),
     string(
         "filter",
-        "Only items that fit, such as `name=\"Mira Holt\" AND email:example.org`",
+        "Only items that match this filter, such as `name=\"Mira Holt\" AND email:example.org`",
     ),
     string(
         "fields",
@@ -125,9 +127,9 @@ static PAGES: [Parameter; 5] = [
 /// Endpoints that belong together.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
-    /// In the OpenAPI document.
+    /// Its tag in the OpenAPI document.
     pub heading: &'static str,
-    /// What an API key needs a scope for. `None`: every key will do.
+    /// The area for which an API key needs a scope. `None` if any key is accepted.
     pub area: Option<Area>,
 }
 
@@ -149,15 +151,16 @@ pub struct Endpoint {
     pub section: Section,
     pub summary: &'static str,
     pub query: &'static [Parameter],
-    /// The field that names an item, if the answer is a list. Some lists consist of names.
+    /// The field that identifies an item, if the response is a list. Empty for a list of plain
+    /// strings.
     pub key: Option<&'static str>,
     /// Whether several items can have the same key.
     pub has_duplicate_keys: bool,
-    /// Whether `dryRun=true` says what it would do. What is not done by the log alone cannot be tried.
+    /// Whether the endpoint supports `dryRun=true`. One with effects outside the Raft log does not.
     pub can_be_tried: bool,
-    /// Status of success.
+    /// The status of a successful response.
     pub success: u16,
-    /// Statuses of refusal, beside those that every endpoint has.
+    /// Error statuses in addition to those that every endpoint has.
     pub refusals: &'static [u16],
 }
 
@@ -220,7 +223,7 @@ impl Endpoint {
         self.query.iter().chain(self.pages()).chain(tries)
     }
 
-    /// Those that all lists have, unless this one has its own.
+    /// The pagination parameters of a list, except those that the endpoint defines itself.
     pub fn pages(&self) -> impl Iterator<Item = &'static Parameter> {
         let (is_list, query) = (self.key.is_some(), self.query);
         let is_own = move |page: &Parameter| query.iter().any(|own| own.name == page.name);
@@ -290,12 +293,13 @@ impl Endpoint {
         with!(self, gives: Gives::Download)
     }
 
-    /// Answers with a list whose items have this field, or are names themselves.
+    /// Marks the response as a list whose items are identified by this field, or by themselves if
+    /// it is empty.
     pub const fn by(self, key: &'static str) -> Self {
         with!(self, key: Some(key))
     }
 
-    /// As [`Endpoint::by`], for a short list in which several items can have the same value.
+    /// Like [`Endpoint::by`], for a short list in which several items can have the same key.
     pub const fn by_non_unique(self, key: &'static str) -> Self {
         let endpoint = self.by(key);
         with!(endpoint, has_duplicate_keys: true)
@@ -305,7 +309,7 @@ impl Endpoint {
         with!(self, query: query)
     }
 
-    /// See [`Endpoint::can_be_tried`].
+    /// Marks the endpoint as not supporting a dry run.
     pub const fn never_tried(self) -> Self {
         with!(self, can_be_tried: false)
     }

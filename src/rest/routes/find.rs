@@ -46,14 +46,14 @@ pub fn find(base: Base, segments: &[String]) -> Option<(&'static Route, Vec<Stri
 
 fn fits(want: &str, have: &str) -> bool {
     match want {
-        // A closed set: other names are no paths at all.
+        // A closed set: any other name does not match the route.
         "{affiliation}" => AffiliationList::from_segment(have).is_some(),
         want if want.starts_with('{') => !have.is_empty(),
         want => want == have,
     }
 }
 
-/// Whether `segments` lie below a path that is open to everybody.
+/// Whether `segments` lie below a public path.
 pub fn is_below_public(base: Base, segments: &[String]) -> bool {
     let parents = (1..segments.len()).filter_map(|length| find(base, &segments[..length]));
     parents

@@ -1,7 +1,7 @@
-//! Every path of the API, its methods, what each takes and answers, and its handler.
+//! The routing tables: every path of the API with its methods, bodies and handlers.
 //!
-//! Requests are routed by these tables, and the OpenAPI document is written from them, so the two
-//! agree. There is a table for each part of the specification.
+//! Both request routing and the OpenAPI documents use these tables, so the two always agree. Each
+//! area of the API has its own table.
 
 mod endpoint;
 mod find;
@@ -25,19 +25,19 @@ pub struct Route {
     pub endpoints: &'static [Endpoint],
 }
 
-/// Where a table of routes begins.
+/// The base path of a set of routes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Base {
     /// The API of Openfire.
     Openfire,
-    /// What Openfire does not have. It has an OpenAPI document of its own.
+    /// Hearth's own API, which has a separate OpenAPI document.
     Hearth,
 }
 
 impl Base {
     pub const ALL: [Self; 2] = [Self::Openfire, Self::Hearth];
 
-    /// What all paths begin with.
+    /// The prefix of all its paths.
     pub const fn path(self) -> &'static str {
         match self {
             Self::Openfire => "/plugins/restapi/v1",

@@ -1,4 +1,4 @@
-//! The routes of publish-subscribe, which Openfire's API does not have.
+//! The PubSub routes, which Openfire's API does not have.
 
 use super::endpoint::{delete, get, handler, section};
 use super::{Route, Section};
@@ -28,7 +28,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 .refusals(&[404]),
             delete(
                 PUBSUB,
-                "Remove a node with everything in it",
+                "Remove a node with all its items",
                 handler!(pubsub::remove_node),
             )
             .refusals(&[404]),

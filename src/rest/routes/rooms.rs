@@ -10,14 +10,14 @@ const ROOMS: Section = section("Chat room", Area::Rooms);
 const ARCHIVE: Section = section("Message Archive", Area::Messages);
 const HISTORY: Section = section("Chat room", Area::Messages);
 
-const SERVICE: Parameter = string("servicename", "The chat service; `conference` unless given");
+const SERVICE: Parameter = string("servicename", "The chat service; the default is `conference`");
 const EXPAND: Parameter = boolean(
     "expandGroups",
-    "Whether the people in groups are listed among the users",
+    "Whether the members of affiliated groups are listed among the users",
 );
 const SEND: Parameter = boolean(
     "sendInvitations",
-    "Whether those with a new affiliation are invited",
+    "Whether newly affiliated users are invited",
 );
 
 pub static ROUTES: &[Route] = &[
@@ -136,7 +136,7 @@ pub static ROUTES: &[Route] = &[
         path: "/chatrooms/{roomName}/chathistory",
         endpoints: &[get(
             HISTORY,
-            "Read what was said lately",
+            "Read the recent message history",
             handler!(occupants::history),
         )
         .gives::<entities::RoomMessages>()
@@ -146,7 +146,7 @@ pub static ROUTES: &[Route] = &[
     },
     Route {
         path: "/chatrooms/{roomName}/invite",
-        endpoints: &[post(ROOMS, "Invite many", handler!(invitations::many))
+        endpoints: &[post(ROOMS, "Invite several users or groups", handler!(invitations::many))
             .success(200)
             .takes::<entities::Invitations>()
             .query(&[SERVICE])
@@ -169,7 +169,7 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 ROOMS,
-                "List those with an affiliation",
+                "List the users and groups with an affiliation",
                 handler!(affiliations::list),
             )
             .gives::<entities::Members>()
@@ -178,7 +178,7 @@ pub static ROUTES: &[Route] = &[
             .refusals(&[404]),
             put(
                 ROOMS,
-                "Replace those with an affiliation",
+                "Replace the users and groups with an affiliation",
                 handler!(affiliations::replace),
             )
             .success(201)
@@ -187,7 +187,7 @@ pub static ROUTES: &[Route] = &[
             .refusals(&[404, 409]),
             post(
                 ROOMS,
-                "Give an affiliation to many",
+                "Grant an affiliation to several users or groups",
                 handler!(affiliations::add),
             )
             .takes::<entities::Members>()
@@ -200,14 +200,14 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             post(
                 ROOMS,
-                "Give an affiliation to a user or a group",
+                "Grant an affiliation to a user or a group",
                 handler!(affiliations::add_one),
             )
             .query(&[SERVICE, SEND])
             .refusals(&[404, 409]),
             delete(
                 ROOMS,
-                "Take an affiliation from a user or a group",
+                "Revoke an affiliation from a user or a group",
                 handler!(affiliations::remove_one),
             )
             .query(&[SERVICE])
@@ -219,14 +219,14 @@ pub static ROUTES: &[Route] = &[
         endpoints: &[
             post(
                 ROOMS,
-                "Give an affiliation to a group",
+                "Grant an affiliation to a group",
                 handler!(affiliations::add_group),
             )
             .query(&[SERVICE, SEND])
             .refusals(&[404, 409]),
             delete(
                 ROOMS,
-                "Take an affiliation from a group",
+                "Revoke an affiliation from a group",
                 handler!(affiliations::remove_group),
             )
             .query(&[SERVICE])
@@ -237,7 +237,7 @@ pub static ROUTES: &[Route] = &[
         path: "/archive/messages/unread/{jid}",
         endpoints: &[get(
             ARCHIVE,
-            "Count the messages that wait for a user",
+            "Count a user's unread offline messages",
             handler!(messages::unread),
         )
         .gives::<entities::UnreadMessages>()],

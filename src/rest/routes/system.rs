@@ -24,25 +24,25 @@ const BACKUP: Section = section("Backup", Area::Backup);
 const KEYS: Section = section("API Keys", Area::Keys);
 const DIRECTORY: Section = section("Directory", Area::Users);
 
-/// For every API key: the lines are checked one by one.
+/// Open to every API key: each line is authorized separately.
 const JOBS: Section = Section {
     heading: "Jobs",
     area: None,
 };
 
-/// Each sees what he may read.
+/// Open to every API key: callers see only the changes that they may read.
 const CHANGES: Section = Section {
     heading: "Changes",
     area: None,
 };
 
-/// Each has his own.
+/// Open to every API key: callers manage their own webhooks.
 const WEBHOOKS: Section = Section {
     heading: "Webhooks",
     area: None,
 };
 
-/// For every API key.
+/// Open to every API key.
 const DOCUMENT: Section = Section {
     heading: "System",
     area: None,
@@ -52,7 +52,7 @@ const OWN_KEY: Section = Section {
     area: None,
 };
 
-const NODE: Parameter = integer("node", "The number of the node; else the one that is asked");
+const NODE: Parameter = integer("node", "The id of the node; the default is the node that receives the request");
 const CHECKSUM: Parameter = boolean(
     "checksum",
     "Whether each node computes a checksum of its state",
@@ -68,7 +68,7 @@ const JSON: Route = Route {
     endpoints: &[get(DOCUMENT, "This document", handler!(openapi::json)).gives_download()],
 };
 
-/// A probe, open to everybody.
+/// A probe, which needs no authentication.
 const fn probe(summary: &'static str, handler: Handler) -> Endpoint {
     get(SYSTEM, summary, handler)
         .access(Access::Public)
@@ -123,54 +123,54 @@ pub static ROUTES: &[Route] = &[
     },
     Route {
         path: "/system/liveness",
-        endpoints: &[probe("Whether the node lives", handler!(health::liveness))],
+        endpoints: &[probe("Check that the node is live", handler!(health::liveness))],
     },
     Route {
         path: "/system/liveness/deadlock",
         endpoints: &[probe(
-            "Whether every part of the node goes on",
+            "Check that no component is deadlocked",
             handler!(health::deadlock),
         )],
     },
     Route {
         path: "/system/liveness/properties",
         endpoints: &[probe(
-            "Whether no changed property waits for a restart",
+            "Check that no changed property needs a restart",
             handler!(health::restart),
         )],
     },
     Route {
         path: "/system/readiness",
         endpoints: &[probe(
-            "Whether the node is ready",
+            "Check that the node is ready",
             handler!(health::readiness),
         )],
     },
     Route {
         path: "/system/readiness/server",
         endpoints: &[probe(
-            "Whether the server has started",
+            "Check that the server has started",
             handler!(health::server),
         )],
     },
     Route {
         path: "/system/readiness/cluster",
         endpoints: &[probe(
-            "Whether the node can answer for its cluster",
+            "Check that the node can serve requests for its cluster",
             handler!(health::cluster),
         )],
     },
     Route {
         path: "/system/readiness/plugins",
         endpoints: &[probe(
-            "Whether every addition has started",
+            "Check that the server has started; Hearth has no plugins",
             handler!(health::plugins),
         )],
     },
     Route {
         path: "/system/readiness/connections",
         endpoints: &[probe(
-            "Whether every enabled listener accepts connections",
+            "Check that every enabled listener accepts connections",
             handler!(health::connections),
         )
         .query(&[
@@ -204,7 +204,7 @@ pub static ROUTES: &[Route] = &[
             .by("sessionId"),
             delete(
                 SESSIONS,
-                "End all sessions of a user",
+                "Close all sessions of a user",
                 handler!(sessions::kick),
             ),
         ],
@@ -213,7 +213,7 @@ pub static ROUTES: &[Route] = &[
         path: "/messages/users",
         endpoints: &[post(
             MESSAGE,
-            "Send a message to everybody who is connected",
+            "Broadcast a message to all connected users",
             handler!(messages::broadcast),
         )
         .takes::<entities::Message>()],
@@ -228,9 +228,9 @@ pub static ROUTES: &[Route] = &[
         .gives::<entities::AuditLog>()
         .by("logId")
         .query(&[
-            string("username", "Only what this user did"),
+            string("username", "Only actions by this user"),
             integer("offset", "How many entries to skip"),
-            integer("limit", "How many entries to give at most; 100 without it"),
+            integer("limit", "The maximum number of entries; the default is 100"),
             integer(
                 "startTime",
                 "Only at or after this time, in seconds since the epoch",
@@ -265,7 +265,7 @@ pub static ROUTES: &[Route] = &[
         path: "/clustering/status",
         endpoints: &[get(
             CLUSTERING,
-            "What this node is in the cluster",
+            "Read this node's clustering status",
             handler!(nodes::status),
         )
         .gives::<entities::Clustering>()],
@@ -274,7 +274,7 @@ pub static ROUTES: &[Route] = &[
     JSON,
 ];
 
-/// What Openfire does not have.
+/// Routes that only Hearth has.
 pub static OWN_ROUTES: &[Route] = &[
     YAML,
     JSON,
@@ -282,7 +282,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/cluster",
         endpoints: &[get(
             CLUSTERING,
-            "The cluster as its members see themselves",
+            "Read the status and health of the cluster",
             handler!(cluster::overview),
         )
         .gives_json::<bodies::cluster::ClusterStatus>()
@@ -292,7 +292,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/cluster/nodes",
         endpoints: &[get(
             CLUSTERING,
-            "The members of the cluster",
+            "List the members of the cluster",
             handler!(cluster::nodes),
         )
         .gives_json::<bodies::cluster::ClusterMembers>()
@@ -303,7 +303,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/cluster/transfer",
         endpoints: &[post(
             CLUSTERING,
-            "Hand leadership over",
+            "Transfer the Raft leadership",
             handler!(cluster::transfer),
         )
         .never_tried()
@@ -311,7 +311,7 @@ pub static OWN_ROUTES: &[Route] = &[
         .gives_json::<bodies::cluster::LeadershipTransfer>()
         .query(&[integer(
             "to",
-            "The new leader's number; else the voter with the longest log",
+            "The id of the new leader; the default is the voter with the longest log",
         )])],
     },
     Route {
@@ -319,7 +319,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             post(
                 CLUSTERING,
-                "Make ready to stop a node",
+                "Drain a node before stopping it",
                 handler!(cluster::drain),
             )
             .never_tried()
@@ -327,7 +327,7 @@ pub static OWN_ROUTES: &[Route] = &[
             .query(&[NODE]),
             delete(
                 CLUSTERING,
-                "Use a drained node again",
+                "Return a drained node to service",
                 handler!(cluster::undrain),
             )
             .never_tried()
@@ -338,7 +338,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/changes",
         endpoints: &[get(
             CHANGES,
-            "What has changed since a position",
+            "Read the change feed",
             handler!(changes::read),
         )
         .gives_changes()
@@ -346,12 +346,12 @@ pub static OWN_ROUTES: &[Route] = &[
         .query(&[
             string(
                 "after",
-                "Only what came after this position; else what comes from now on",
+                "Only events after this position; the default is the current position",
             ),
-            string("types", "Only these, such as users,groups"),
+            string("types", "Only these kinds of items, such as users,groups"),
             integer(
                 "limit",
-                "How many events to give at most, up to 1000; 100 without it",
+                "The maximum number of events, up to 1000; the default is 100",
             ),
             integer("wait", "How many seconds to wait for an event, up to 25"),
         ])],
@@ -376,7 +376,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 .refusals(&[404]),
             put(
                 WEBHOOKS,
-                "Change a webhook, and switch it on again",
+                "Update a webhook and re-enable it",
                 handler!(webhooks::update),
             )
             .takes_json::<bodies::webhooks::WebhookRequest>()
@@ -388,7 +388,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/webhooks/{webhook}/rotate",
         endpoints: &[post(
             WEBHOOKS,
-            "Give a webhook another secret",
+            "Rotate the signing secret of a webhook",
             handler!(webhooks::rotate),
         )
         .success(200)
@@ -400,7 +400,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/audit/verification",
         endpoints: &[get(
             AUDIT,
-            "Check that nobody has changed the log",
+            "Verify the hash chain of the audit log",
             handler!(audit::verification),
         )
         .gives_json::<bodies::audit::AuditVerification>()],
@@ -410,13 +410,13 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 BACKUP,
-                "Read a backup of everything that the cluster has",
+                "Download a full backup of the cluster",
                 handler!(backup::read),
             )
             .gives_download(),
             post(
                 BACKUP,
-                "Note that a backup is complete and where it belongs",
+                "Record that a backup was stored successfully",
                 handler!(backup::note),
             )
             .success(200),
@@ -426,7 +426,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/export",
         endpoints: &[get(
             BACKUP,
-            "Read all accounts, groups and rooms for another server",
+            "Export all accounts, groups and rooms for another server",
             handler!(backup::export),
         )
         .gives_download()],
@@ -435,7 +435,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/import",
         endpoints: &[post(
             IMPORT,
-            "Take in what another server had",
+            "Import data from another server",
             handler!(import::take),
         )
         .success(200)
@@ -444,10 +444,10 @@ pub static OWN_ROUTES: &[Route] = &[
         .query(&[
             string(
                 "id",
-                "A digest of all its messages, the same for the whole import",
+                "A digest of all messages of the import, the same in each of its requests",
             ),
-            integer("before", "How many messages were in the requests before"),
-            boolean("replace", "Whether things here are replaced if they differ"),
+            integer("before", "The number of messages in the earlier requests of the import"),
+            boolean("replace", "Whether existing items are replaced if they differ"),
         ])],
     },
     Route {
@@ -458,7 +458,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 .by("id"),
             post(
                 JOBS,
-                "Hand in many requests at once",
+                "Submit a job with many requests",
                 handler!(jobs::create),
             )
             .success(202)
@@ -473,22 +473,22 @@ pub static OWN_ROUTES: &[Route] = &[
                 .one_of(&["stop", "continue"]),
                 string(
                     "absent",
-                    "What becomes of users who are not in a list: `stay`, `lock` or `delete`",
+                    "What to do with users who are not in the CSV file: `stay`, `lock` or `delete`",
                 ),
-                integer("most", "How many may leave; a tenth of all unless given"),
-                string("encoding", "The encoding of a list, if it is not found out"),
+                integer("most", "The maximum number of users to lock or delete; the default is a tenth of all users"),
+                string("encoding", "The CSV file's encoding, if it cannot be detected"),
             ]),
         ],
     },
     Route {
         path: "/jobs/{job}",
         endpoints: &[
-            get(JOBS, "Say how far a job is", handler!(jobs::get))
+            get(JOBS, "Read the progress of a job", handler!(jobs::get))
                 .gives_json::<bodies::jobs::Job>()
                 .refusals(&[404]),
             delete(
                 JOBS,
-                "Stop a job, or forget one that is over",
+                "Stop a job, or delete one that has ended",
                 handler!(jobs::stop),
             )
             .refusals(&[404]),
@@ -507,7 +507,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/cluster/nodes/{id}",
         endpoints: &[delete(
             CLUSTERING,
-            "Take a node out of the cluster for good",
+            "Remove a node from the cluster permanently",
             handler!(cluster::remove),
         )
         .query(&[boolean(
@@ -520,7 +520,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/sessions/{jid}",
         endpoints: &[delete(
             SESSIONS,
-            "End one session by its full JID",
+            "Close one session by its full JID",
             handler!(sessions::end),
         )],
     },
@@ -540,7 +540,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/keys/self",
         endpoints: &[get(
             OWN_KEY,
-            "What the key of this request can do",
+            "Read the API key that authenticates this request",
             handler!(keys::own),
         )
         .gives_json::<bodies::keys::ApiKey>()
@@ -554,7 +554,7 @@ pub static OWN_ROUTES: &[Route] = &[
                 .refusals(&[404]),
             put(
                 KEYS,
-                "Change what an API key can do",
+                "Update the permissions of an API key",
                 handler!(keys::update),
             )
             .takes_json::<bodies::keys::ApiKeyRequest>()
@@ -566,7 +566,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/keys/{name}/rotate",
         endpoints: &[post(
             KEYS,
-            "Give an API key another secret",
+            "Rotate the secret of an API key",
             handler!(keys::rotate),
         )
         .success(200)
@@ -578,7 +578,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/directory/check",
         endpoints: &[post(
             DIRECTORY,
-            "Try the settings of the company's directory step by step",
+            "Test the LDAP directory settings step by step",
             handler!(directory::check),
         )
         .never_tried()
@@ -590,7 +590,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/directory/renewal",
         endpoints: &[post(
             DIRECTORY,
-            "Take over what is new in the company's directory now",
+            "Sync users and groups from the LDAP directory now",
             handler!(directory::renew),
         )
         .never_tried()
@@ -598,7 +598,7 @@ pub static OWN_ROUTES: &[Route] = &[
         .gives_json::<Summary>()
         .query(&[boolean(
             "confirm",
-            "Go on although many people or groups are missing or renamed there",
+            "Proceed even if many users or groups are missing or renamed in the directory",
         )])],
     },
 ];

@@ -1,4 +1,4 @@
-//! The routes of users, their contacts, vCards, lockouts and groups.
+//! The routes of users, their rosters, vCards, lockouts and groups.
 
 use super::endpoint::{boolean, delete, get, handler, integer, post, put, section, string};
 use super::{Route, Section};
@@ -29,7 +29,7 @@ pub static ROUTES: &[Route] = &[
                     string("propertyKey", "Only users with a property of this key"),
                     string("propertyValue", "… and this value"),
                 ]),
-            post(USERS, "Create one user or many", handler!(users::create))
+            post(USERS, "Create one or more users", handler!(users::create))
                 .takes_many::<entities::User>()
                 .refusals(&[409]),
         ],
@@ -66,7 +66,7 @@ pub static ROUTES: &[Route] = &[
             .refusals(&[409]),
             delete(
                 MEMBERSHIPS,
-                "Take a user out of groups",
+                "Remove a user from groups",
                 handler!(groups::leave_many),
             )
             .takes::<entities::UserGroups>()
@@ -84,7 +84,7 @@ pub static ROUTES: &[Route] = &[
             .refusals(&[409]),
             delete(
                 MEMBERSHIPS,
-                "Take a user out of a group",
+                "Remove a user from a group",
                 handler!(groups::leave_one),
             )
             .refusals(&[404, 409]),
@@ -162,7 +162,7 @@ pub static ROUTES: &[Route] = &[
     },
 ];
 
-/// What Openfire does not have.
+/// Routes that only Hearth has.
 pub static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/files",
@@ -172,7 +172,7 @@ pub static OWN_ROUTES: &[Route] = &[
             .query(&[
                 string("username", "Only the files of this user"),
                 string("search", "Only files with this text in their names"),
-                boolean("largest", "The largest first, not the newest"),
+                boolean("largest", "Sort by size, largest first, instead of by date"),
                 boolean("unavailable", "Only files that no reachable node stores"),
             ])],
     },
@@ -187,7 +187,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 USERS,
-                "List users, with those who are locked out",
+                "List users with their lockout status",
                 handler!(people::list),
             )
             .gives::<entities::People>()
@@ -195,18 +195,18 @@ pub static OWN_ROUTES: &[Route] = &[
             .query(&[
                 string(
                     "search",
-                    "Only users with this in their name or mail address",
+                    "Only users with this in their name or email address",
                 ),
                 string("propertyKey", "Only users with a property of this key"),
                 string("propertyValue", "… and this value"),
                 boolean(
                     "withoutSha256",
-                    "Only users without keys for SCRAM-SHA-256: they came from another server",
+                    "Only users without SCRAM-SHA-256 credentials, who were imported from another server",
                 ),
             ]),
             post(
                 USERS,
-                "Make the users as a list says",
+                "Import users from a CSV file",
                 handler!(staff::take),
             )
             .success(200)
@@ -215,10 +215,10 @@ pub static OWN_ROUTES: &[Route] = &[
             .query(&[
                 string(
                     "absent",
-                    "What becomes of users who are not in the list: `stay`, `lock` or `delete`",
+                    "What to do with users who are not in the file: `stay`, `lock` or `delete`",
                 ),
-                integer("most", "How many may leave; a tenth of all unless given"),
-                string("encoding", "The encoding, if it is not found out"),
+                integer("most", "The maximum number of users to lock or delete; the default is a tenth of all users"),
+                string("encoding", "The file's encoding, if it cannot be detected"),
             ]),
         ],
     },
@@ -237,14 +237,14 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             put(
                 RIGHTS,
-                "Make a user an administrator, or an assistant with some scopes",
+                "Make a user an administrator, or a delegated administrator with scopes",
                 handler!(rights::give),
             )
             .takes_json::<bodies::rights::RightsRequest>()
             .refusals(&[404, 409]),
             delete(
                 RIGHTS,
-                "Take the rights of an administrator or assistant from a user",
+                "Revoke a user's administrative permissions",
                 handler!(rights::take),
             )
             .refusals(&[404]),
@@ -254,7 +254,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/rights",
         endpoints: &[get(
             RIGHTS,
-            "List administrators and assistants, with what they can do",
+            "List administrators and delegated administrators with their permissions",
             handler!(rights::list),
         )
         .gives_json::<bodies::rights::RightsList>()
@@ -265,14 +265,14 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 GROUPS,
-                "List groups, with who sees them in contact lists",
+                "List groups with their roster sharing settings",
                 handler!(shared_groups::list),
             )
             .gives::<entities::SharedGroups>()
             .by("name"),
             post(
                 GROUPS,
-                "Create a group, and say who sees it in contact lists",
+                "Create a group with roster sharing settings",
                 handler!(shared_groups::create),
             )
             .takes::<entities::SharedGroup>()
@@ -284,14 +284,14 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 GROUPS,
-                "Read a group, with who sees it in contact lists",
+                "Read a group with its roster sharing settings",
                 handler!(shared_groups::get),
             )
             .gives::<entities::SharedGroup>()
             .refusals(&[404]),
             put(
                 GROUPS,
-                "Change a group, and who sees it in contact lists",
+                "Change a group and its roster sharing settings",
                 handler!(shared_groups::update),
             )
             .takes::<entities::SharedGroup>()
@@ -311,7 +311,7 @@ pub static OWN_ROUTES: &[Route] = &[
             .refusals(&[404]),
             delete(
                 DEVICES,
-                "End all devices of a user, with their sessions",
+                "Revoke all devices of a user and close their sessions",
                 handler!(devices::end_all),
             )
             .refusals(&[404]),
@@ -321,7 +321,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/users/{username}/devices/{id}",
         endpoints: &[delete(
             DEVICES,
-            "End a device of a user, with its session",
+            "Revoke a device of a user and close its session",
             handler!(devices::end_one),
         )
         .refusals(&[404])],
@@ -339,7 +339,7 @@ pub static OWN_ROUTES: &[Route] = &[
         path: "/users/{username}/export",
         endpoints: &[get(
             PRIVACY,
-            "Read all that is stored about a user (XEP-0227)",
+            "Export all data stored about a user (XEP-0227)",
             handler!(privacy::export),
         )
         .gives_download()
@@ -350,7 +350,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[
             get(
                 PRIVACY,
-                "Count what there is to erase of a user",
+                "Count the personal data that an erasure would remove",
                 handler!(privacy::belongings),
             )
             .gives_json::<bodies::privacy::PersonalDataCounts>()
@@ -365,7 +365,7 @@ pub static OWN_ROUTES: &[Route] = &[
             .refusals(&[404])
             .query(&[boolean(
                 "messages",
-                "Erase also what the user has written to others and in rooms",
+                "Also erase the messages that the user sent to other users and to rooms",
             )]),
         ],
     },

@@ -1,4 +1,4 @@
-//! Finds out who is calling.
+//! Authenticates REST API callers.
 
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -21,11 +21,11 @@ pub const VIA: &str = "REST API";
 /// The name of the socket in the audit log.
 const VIA_SOCKET: &str = "hearth.sock";
 
-/// Who calls through the socket in the data directory; `None` for requests from elsewhere. The
-/// settings of the API do not count there, so that a mistake in them can be mended.
+/// The caller on the Unix socket in the data directory; `None` for other requests. The API settings
+/// do not apply there, so that a mistake in them can be fixed.
 ///
 /// # Errors
-/// 403 for other users than root and the owner of the process.
+/// 403 for users other than root and the owner of the process.
 pub fn local_caller(request: &HttpRequest) -> Result<Option<Caller>> {
     let Some(user) = request.conn_data::<LocalUser>() else {
         return Ok(None);
@@ -64,16 +64,16 @@ pub fn kinds(state: &State) -> Kinds {
         && let Some(left_out) = LIMIT.due()
     {
         let key = API_AUTH.key;
-        tracing::error!(left_out, "refused everybody: {key} must be basic or secret");
+        tracing::error!(left_out, "rejecting all API requests: {key} must be basic or secret");
     }
     kinds
 }
 
 /// The credentials of a request.
 struct Credentials {
-    /// The whole header, which may be the secret.
+    /// The whole `Authorization` header, which may be the shared secret.
     header: String,
-    /// Name and password, if it can be read so.
+    /// The username and password, if the header decodes as Basic authentication.
     basic: Option<(String, String)>,
 }
 
@@ -101,7 +101,7 @@ impl Credentials {
         Some(Self { header, basic })
     }
 
-    /// The API key, which goes where the shared secret or a password would, or after `Bearer`.
+    /// The API key, sent in place of the shared secret or a password, or after `Bearer`.
     fn key(&self, service: &Service, state: &State, address: IpAddr) -> Option<NamedKey> {
         let bearer = self.header.split_at_checked(7);
         let bearer = bearer.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer "));
@@ -116,7 +116,7 @@ impl Credentials {
     }
 }
 
-/// Who calls.
+/// An authenticated caller.
 pub enum Identity {
     SecretHolder,
     Operator(Operator),
@@ -133,7 +133,7 @@ impl Identity {
     }
 }
 
-/// Finds out who calls.
+/// Authenticates the caller of a request.
 ///
 /// # Errors
 /// 401, or 429 after many failures.
@@ -175,8 +175,8 @@ pub async fn authenticate(
     })
 }
 
-/// Who has the shared secret, or a name and a password that fit. While the caller is throttled, only
-/// a password that was right lately counts, since another one would cost a slow hash.
+/// Checks the shared secret, or a username and password. While the caller is throttled, only a
+/// recently verified password is accepted, because checking any other would cost a slow hash.
 async fn verify(
     service: &Service,
     state: &State,

@@ -1,8 +1,8 @@
 //! Conditional requests (RFC 9110 §13): `ETag`, `If-Match` and `If-None-Match`.
 //!
-//! A tag has two parts: the version of the item, which writes are checked against in the log, and a
-//! digest of the body. Only clients that ask for tags get them, so that all others get the answers
-//! that they always got.
+//! An entity tag has two parts: the item's version, which writes are checked against when the Raft
+//! log is applied, and a digest of the body. Only clients that ask for tags get them, so that
+//! responses to all other clients stay compatible with Openfire's.
 
 use std::sync::Arc;
 
@@ -21,9 +21,9 @@ use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::{Answer, Call};
 use crate::state::{Precondition, Refusal, Tag, Tags};
 
-/// The most tags in one header.
+/// The maximum number of tags in one header.
 const TAGS_MAX: usize = 100;
-/// The largest body that has a tag, in bytes. It is kept in memory.
+/// The size of the largest body that gets a tag, in bytes. It has to be buffered in memory.
 const TAGGED_MAX: usize = 1024 * 1024;
 
 /// The tags that a header names, without quotes.
@@ -33,18 +33,18 @@ enum Wanted {
     These(Vec<String>),
 }
 
-/// What a client asks of entity tags.
+/// The preconditions of a request.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Conditions {
     matches: Option<Wanted>,
     none_matches: Option<Wanted>,
 }
 
-/// An answer with its tag.
+/// A response with its entity tag.
 pub type Tagged = (Answer, Option<String>);
 
 impl Conditions {
-    /// `None` if the client asks for nothing.
+    /// `None` if the request has neither preconditions nor a bearer token.
     ///
     /// # Errors
     /// 400 if a header cannot be read.
@@ -57,7 +57,7 @@ impl Conditions {
         Ok(is_asked.then_some(conditions))
     }
 
-    /// The same for the values of the two headers.
+    /// Parses the values of the two headers.
     ///
     /// # Errors
     /// 400 if one cannot be read.
@@ -73,7 +73,7 @@ impl Conditions {
         Ok(Some(conditions).filter(|asked| *asked != Self::default()))
     }
 
-    /// Gives a write its precondition.
+    /// Attaches the precondition to a write.
     ///
     /// # Errors
     /// 400 if the path has no tag.
@@ -95,10 +95,10 @@ impl Conditions {
         Ok(())
     }
 
-    /// The version of the item that is read. Its handler will read the same state.
+    /// The version of the item being read. Pins the state, so that the handler reads the same one.
     ///
     /// # Errors
-    /// 503 without a majority.
+    /// 503 without a quorum.
     pub async fn version(&self, call: &mut Call, resource: Resource) -> Result<Option<Tag>> {
         let Resource::Item(Some(item)) = resource else {
             return Ok(None);
@@ -109,7 +109,7 @@ impl Conditions {
         Ok(version)
     }
 
-    /// Adds the tag to what was read, or answers that the client has it already.
+    /// Adds the entity tag to a read's response, or replaces the response with 304.
     ///
     /// # Errors
     /// 412 if `If-Match` names other tags.
@@ -141,7 +141,8 @@ impl Wanted {
         }
     }
 
-    /// The versions in the tags. Foreign tags have none, so they match nothing.
+    /// The item versions in the tags. Tags that Hearth did not issue have none, so they match
+    /// nothing.
     fn versions(&self) -> Tags {
         let version = |tag: &String| {
             let (version, _) = tag.split_once('.')?;
@@ -169,7 +170,7 @@ fn text(version: Option<Tag>, body: &[u8]) -> String {
     }
 }
 
-/// A list that is not too long, in one piece.
+/// Buffers a streamed list, unless it is too large for a tag.
 async fn whole(answer: Answer) -> Answer {
     let Answer::Stream {
         content_type,
@@ -209,12 +210,12 @@ fn wanted(request: &HttpRequest, name: &header::HeaderName) -> Result<Option<Wan
 }
 
 fn unreadable(name: &header::HeaderName) -> ApiError {
-    let message = format!("{name} takes * or up to {TAGS_MAX} tags in double quotes");
+    let message = format!("{name} must be * or up to {TAGS_MAX} tags in double quotes");
     ApiError::illegal(message, name.as_str())
 }
 
-/// Reads a list of tags. Proxies that compress bodies mark the tags, with `W/` or `-gzip`. The
-/// marks are left out: the version of the item is the same.
+/// Parses a list of tags. Proxies that compress bodies add `W/` or `-gzip` to a tag. Both are
+/// stripped, because the item's version is the same.
 fn parse(text: &str) -> Option<Wanted> {
     let mut rest = text.trim();
     if rest == "*" {

@@ -1,4 +1,4 @@
-//! The request pipeline, from an authenticated caller to the answer of a handler.
+//! The request pipeline, from an authenticated caller to the handler's response.
 //!
 //! HTTP requests and the lines of a job both pass through [`dispatch`]: routing, scopes, rate limit,
 //! body limits, idempotency, dry run, preconditions and error mapping.
@@ -35,7 +35,7 @@ pub(super) trait Request {
 
     fn query(&self) -> &str;
 
-    /// The formats of the body and of the answer.
+    /// The formats of the request body and of the response.
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)>;
 
     async fn body(&mut self, endpoint: &Endpoint, max_bytes: usize) -> Result<Bytes>;
@@ -67,16 +67,16 @@ pub(super) trait Request {
     }
 }
 
-/// A successful answer, with what its headers are made of.
+/// A successful response, with the data for its headers.
 pub(super) struct Handled {
     pub answer: Tagged,
     pub headers: Headers,
     pub is_local_read: bool,
-    /// The log index of the state that the answer shows, if the client is told.
+    /// The log index that the response reflects, if it is to be reported to the client.
     pub position: Option<u64>,
 }
 
-/// Where the path of a request leads.
+/// The result of routing a request path.
 pub(super) struct Target {
     pub(super) base: Base,
     segments: Vec<String>,
@@ -100,7 +100,7 @@ impl Target {
         Some(segments(below).map(target).map_err(bad))
     }
 
-    /// Who may call. An unknown path needs credentials, unless it is below one that is open.
+    /// Who may call. An unknown path needs credentials, unless it is below a public one.
     pub(super) fn access(&self) -> Access {
         match &self.route {
             // Decided on the route, never on the text of the path.
@@ -205,14 +205,14 @@ pub(super) fn too_large(max_bytes: usize, path: &str) -> ApiError {
     )
 }
 
-/// The answer to a retry of a write that was done under its key. Its handler would look at the
-/// state, which others may have changed since.
+/// The stored response for a retry of a write that was already applied under its idempotency key.
+/// The handler is skipped, because it would see a state that others may have changed since.
 async fn answered_before(
     service: &Service,
     endpoint: &Endpoint,
     caller: &Caller,
 ) -> Result<Option<Answer>> {
-    // Only the answer to these is known without a handler.
+    // Only a response without a body can be replayed without the handler.
     let Some(key) = caller
         .key
         .filter(|_| matches!(endpoint.gives, Gives::Nothing))
@@ -232,7 +232,7 @@ async fn answered_before(
     }
 }
 
-/// Calls the handler, and decides the conditions of the request.
+/// Calls the handler, and evaluates the preconditions of the request.
 async fn handle(
     endpoint: &Endpoint,
     route: &Route,

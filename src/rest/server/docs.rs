@@ -1,4 +1,4 @@
-//! Serves the documentation page to everybody, unless `rest.docs` is off.
+//! Serves the API documentation page without authentication, unless `rest.docs` is off.
 
 use std::time::Instant;
 
@@ -62,7 +62,8 @@ fn page(request: &HttpRequest) -> HttpResponse {
     response.body(file.bytes)
 }
 
-/// Whether the client says so. One that says nothing often cannot unpack.
+/// Whether the client explicitly accepts gzip. Clients that send no `Accept-Encoding` often cannot
+/// decompress.
 fn takes_gzip(request: &HttpRequest) -> bool {
     let ours = [Encoding::gzip(), Encoding::identity()];
     let accepted = AcceptEncoding::parse(request).ok();

@@ -1,7 +1,8 @@
-//! `dryRun=true`: a write that is only tried.
+//! Dry runs of write requests (`dryRun=true`).
 //!
-//! All writes pass here before their handlers, so none can forget it. What the handler does is applied
-//! to a copy of the state. The answer is the true one, and nothing changes.
+//! Every write passes through here before its handler, so no handler can ignore the parameter. The
+//! handler's commands are applied to a copy of the state: the response is that of a real request,
+//! but nothing changes.
 
 use crate::actions::{Caller, Service};
 use crate::rest::request::error::{ApiError, Result};
@@ -9,10 +10,11 @@ use crate::rest::request::path::Query;
 use crate::rest::routes::{DRY_RUN, Endpoint};
 use crate::state::properties::boolean;
 
-/// The caller, who only tries what he does if the query says so.
+/// Returns the caller, switched to dry-run mode if the query requests it.
 ///
 /// # Errors
-/// 400 if that is not clear, or if this cannot be tried; or the cluster cannot answer.
+/// 400 if the parameter is malformed or the endpoint does not support dry runs. Also fails if the
+/// cluster is unavailable.
 pub async fn heed(
     service: &Service,
     endpoint: &Endpoint,
@@ -23,11 +25,11 @@ pub async fn heed(
         return Ok(caller);
     }
     if !endpoint.can_be_tried {
-        let message = "This cannot be tried";
+        let message = "This endpoint does not support dry runs";
         return Err(ApiError::illegal(message, DRY_RUN));
     }
     let state = service.read_for(&caller).await?;
-    // The idempotency key belongs to the real request, and a job must not keep these commands.
+    // The idempotency key belongs to the real request, and a job must not record these commands.
     let caller = Caller {
         key: None,
         keeper: None,
@@ -36,11 +38,11 @@ pub async fn heed(
     Ok(caller.trying(&state))
 }
 
-/// Whether the parameters ask for a dry run. A typing mistake must not delete anything, so whatever
-/// looks like the parameter has to be right.
+/// Whether the query requests a dry run. A typo must not turn it into a real write, so anything
+/// that resembles the parameter must be spelled exactly.
 ///
 /// # Errors
-/// 400
+/// 400 if the parameter is misspelled, is not a boolean, or has conflicting values.
 pub fn is_asked(query: &Query) -> Result<bool> {
     let mut asked = None;
     for (name, value) in query.iter().filter(|(name, _)| is_similar(name)) {

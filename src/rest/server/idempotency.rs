@@ -1,4 +1,4 @@
-//! `Idempotency-Key`: the id that a client gives to a write, so that it can safely be sent again.
+//! `Idempotency-Key`: a client-chosen id that makes a write safe to retry.
 
 use actix_web::HttpRequest;
 use actix_web::http::Method;
@@ -9,12 +9,12 @@ use crate::actions::Key;
 use crate::rest::request::error::{ApiError, Result};
 
 const HEADER: &str = "idempotency-key";
-/// Longest key, in bytes.
+/// Maximum key length, in bytes.
 const KEY_MAX: usize = 255;
-/// Namespace of the request ids that are made from keys.
+/// UUID namespace of the request ids derived from keys.
 const NAMESPACE: Uuid = Uuid::from_u128(0x7d2b_54b1_4c7e_4f0d_9a53_6f0c_5d0e_8a11);
 
-/// The key of a request that changes something. Each caller has keys of its own.
+/// The idempotency key of a write request. Keys are scoped to the caller.
 pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<Key>> {
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     let Some(value) = request.headers().get(HEADER).filter(|_| !is_read) else {
@@ -22,7 +22,7 @@ pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<Ke
     };
     if value.is_empty() || value.len() > KEY_MAX {
         return Err(ApiError::illegal(
-            format!("An Idempotency-Key has 1 to {KEY_MAX} bytes"),
+            format!("An Idempotency-Key must be 1 to {KEY_MAX} bytes long"),
             "Idempotency-Key",
         ));
     }
@@ -33,7 +33,7 @@ pub fn key(request: &HttpRequest, caller: &str, body: &[u8]) -> Result<Option<Ke
     }))
 }
 
-/// Tells this request from others that use the same key.
+/// Distinguishes this request from others that reuse the same key.
 fn fingerprint(request: &HttpRequest, body: &[u8]) -> [u8; 16] {
     let target = request.uri().to_string();
     let mut digest = Sha256::new();

@@ -1,4 +1,4 @@
-//! The item behind a path, whose entity tag the path has.
+//! Maps a request path to the item whose version is its `ETag`.
 
 use crate::base::jid::Localpart;
 use crate::rest::request::Call;
@@ -6,11 +6,11 @@ use crate::rest::rooms::named;
 use crate::rest::routes::Route;
 use crate::state::Item;
 
-/// What a path is about, for conditional requests.
+/// The resource that a path addresses, for conditional requests.
 pub enum Resource {
-    /// One item. `None` if the name cannot be one.
+    /// A single item. `None` if the name is invalid.
     Item(Option<Item>),
-    /// Many things, or something without a version.
+    /// A collection, or an unversioned resource.
     Other,
 }
 
@@ -20,7 +20,7 @@ impl Resource {
     }
 }
 
-/// Whether the route is about one item, so that writes to it can be conditional.
+/// Whether the route addresses a single item, so that writes to it can be conditional.
 pub fn has_version(route: &Route) -> bool {
     locator(route).is_some()
 }
@@ -28,7 +28,7 @@ pub fn has_version(route: &Route) -> bool {
 /// Finds the item that a request names.
 type Locator = fn(&Call) -> Option<Item>;
 
-/// All paths below an item have its tag.
+/// All paths below an item share its `ETag`.
 fn locator(route: &Route) -> Option<Locator> {
     let mut segments = route.path.split('/').skip(1);
     let locate: Locator = match [(); 4].map(|()| segments.next().unwrap_or_default()) {

@@ -26,7 +26,7 @@ pub struct JobLine {
 }
 
 impl JobLine {
-    /// `resource` is what a syntax error is about.
+    /// `resource` is reported as the resource of a syntax error.
     ///
     /// # Errors
     /// 400 if the line is not a request, 405 if its method is not a write.
@@ -91,14 +91,14 @@ impl Request for &JobLine {
 
     fn formats(&self, endpoint: &Endpoint) -> Result<(Option<Format>, Format)> {
         if !endpoint.can_be_tried || !matches!(endpoint.gives, Gives::Nothing) {
-            let message = "Only writes that answer with a status alone can be in a job";
+            let message = "A job can only contain writes that return no response body";
             return Err(ApiError::illegal(message, &self.path));
         }
         let content = match (endpoint.takes, &self.body) {
             (Takes::Nothing, _) | (_, Value::Null) => None,
             (Takes::Vcard, Value::String(_)) => Some(Format::Xml),
             (Takes::Vcard, _) => {
-                return Err(ApiError::illegal("A vCard is a text in XML", &self.path));
+                return Err(ApiError::illegal("A vCard must be a string containing XML", &self.path));
             }
             _ => Some(Format::Json),
         };

@@ -1,5 +1,5 @@
-//! The metrics page: on the port of the API for everybody who may call the API from their address,
-//! or on a port of its own for everybody who reaches that.
+//! The Prometheus metrics endpoint. On the API port it is subject to the API's address allowlist;
+//! on a dedicated port it is open to anyone who can connect.
 
 use std::io;
 use std::net::TcpListener;
@@ -20,23 +20,23 @@ use crate::rest::request::error::ApiError;
 use crate::telemetry::metrics::{CONTENT_TYPE, Page};
 
 const PATH: &str = "/metrics";
-/// Connections to a port of its own.
+/// Connection limit of the dedicated port.
 const CONNECTIONS: usize = 64;
-/// Limits of time on a port of its own.
+/// Timeouts of the dedicated port.
 const IDLE: Duration = Duration::from_secs(75);
 const REQUEST_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
 pub struct Metrics {
     service: Arc<Service>,
-    /// Those of the API.
+    /// The connections of the API port.
     connections: Connections,
-    /// Whether the page has a port of its own, and this is it.
+    /// Whether this instance serves the dedicated port.
     apart: bool,
 }
 
 impl Metrics {
-    /// The page on the port of the API.
+    /// Creates the endpoint for the API port.
     pub fn new(service: Arc<Service>, connections: Connections) -> Self {
         Self {
             service,
@@ -45,10 +45,10 @@ impl Metrics {
         }
     }
 
-    /// Serves the page on a port of its own, if it is to have one.
+    /// Starts serving on the dedicated port, if one is configured.
     ///
     /// # Errors
-    /// The address cannot be used.
+    /// The address cannot be bound.
     pub fn listen(mut self) -> io::Result<Option<http::Server>> {
         let config = &self.service.config().metrics;
         let Some(address) = config.listen.filter(|_| config.enabled) else {
@@ -69,7 +69,7 @@ impl Metrics {
                 Ok((address, server))
             })
             .map_err(|error| {
-                let why = format!("the metrics cannot be served at {address}: {error}");
+                let why = format!("cannot serve metrics at {address}: {error}");
                 io::Error::new(error.kind(), why)
             })?;
         tracing::info!("serving metrics at http://{address}{PATH}");
@@ -108,10 +108,10 @@ impl HttpService for Metrics {
                     .finish();
             }
             let metrics = self.clone();
-            // The size of the data is read from the disk.
+            // Blocks, because the data size is read from disk.
             match web::block(move || metrics.write()).await {
                 Ok(text) => HttpResponse::Ok().content_type(CONTENT_TYPE).body(text),
-                Err(_) => HttpResponse::InternalServerError().finish(), // the server is ending
+                Err(_) => HttpResponse::InternalServerError().finish(), // the server is shutting down
             }
         })
     }

@@ -1,4 +1,4 @@
-//! The REST API on its port, with all that a request passes before its handler.
+//! The HTTP server of the REST API, and the checks that a request passes before its handler.
 
 pub mod auth;
 mod conditions;
@@ -30,22 +30,22 @@ use docs::Docs;
 use metrics::Metrics;
 use pipeline::Api;
 
-/// The most connections through the socket.
+/// The maximum number of connections on the Unix socket.
 const LOCAL_CONNECTIONS: usize = 64;
 
 /// The running API.
 pub struct Server {
     address: SocketAddr,
     api: http::Server,
-    /// The same for the people of this machine, who need no password.
+    /// The API on the Unix socket, for local users who need no password.
     local: Option<http::Server>,
-    /// The metrics, where they have a port of their own.
+    /// The metrics server, if metrics have their own port.
     metrics: Option<http::Server>,
 }
 
 impl Server {
-    /// Serves the API on `listener`, and alone on `socket`, apart from the limits of the port. The
-    /// `others` share its port, and get the requests to their paths.
+    /// Serves the API on `listener`, and on `socket` with a separate connection limit. The `others`
+    /// share the TCP port, and receive the requests for their paths.
     ///
     /// # Errors
     /// A listener cannot be used, or no thread can be started.
@@ -63,7 +63,7 @@ impl Server {
             Arc::new(UserService::new(Arc::clone(service))),
             Arc::new(metrics.clone()),
             Arc::new(Docs(config.rest.docs)),
-            Arc::clone(&api) as _, // it answers what nobody else does
+            Arc::clone(&api) as _, // the fallback for all other paths
         ];
         let settings = Settings {
             workers: config.rest.worker_threads(),
@@ -95,7 +95,7 @@ impl Server {
         self.address
     }
 
-    /// Accepts no more connections, waits for the last answers, and ends.
+    /// Stops accepting connections, and waits for the requests in flight.
     pub async fn stop(self) {
         self.api.stop().await;
         for server in [self.local, self.metrics].into_iter().flatten() {

@@ -1,4 +1,4 @@
-//! What an API key or an assistant can do: scopes, and the limit of the requests of a key.
+//! Scope checks for API keys and delegated administrators, and rate limits for API keys.
 
 use std::time::Duration;
 
@@ -41,7 +41,8 @@ pub(super) async fn check_rate(
     let Some((name, key)) = &caller.api_key else {
         return Ok(());
     };
-    // A job can use the whole rate of its key, which must still be able to watch and stop it.
+    // A job can use up its key's rate limit, but the key must still be able to poll and cancel the
+    // job.
     let job = params.first().filter(|_| route.path == "/jobs/{job}");
     if let Some(job) = job.and_then(|job| job.parse().ok())
         && service
@@ -64,7 +65,7 @@ pub fn limited(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> 
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let left = format!(r#""key";r=0;t={wait}"#);
     ApiError {
-        message: format!("The API key has {requests} requests in {seconds} seconds").into(),
+        message: format!("The API key is limited to {requests} requests in {seconds} seconds").into(),
         headers: [("ratelimit-policy", policy), ("ratelimit", left)].into(),
         ..ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(wait)
     }

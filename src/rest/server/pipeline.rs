@@ -25,16 +25,16 @@ use crate::rest::request::error::{ApiError, Result};
 use crate::rest::request::negotiation::{self, BadContentType};
 use crate::rest::routes::{Access, Endpoint, Gives, Takes};
 
-/// Reads may be answered from this node's state as it is: `local`.
+/// With the value `local`, reads are served from this node's state, which may be stale.
 const CONSISTENCY: &str = "x-hearth-consistency";
 
-/// The API, as it answers requests.
+/// The HTTP service of the REST API.
 pub struct Api {
     service: Arc<Service>,
 }
 
 impl HttpService for Api {
-    /// Paths that nobody else serves are answered here, too, with 404.
+    /// Also handles paths that no other service claims, with 404.
     fn serves(&self, _: &str) -> bool {
         true
     }
@@ -108,7 +108,7 @@ impl Api {
         Ok(response)
     }
 
-    /// Who calls, if they may.
+    /// Authenticates the request and returns its caller.
     async fn admit(&self, request: &HttpRequest, path: &str, access: Access) -> Result<Caller> {
         if let Some(caller) = auth::local_caller(request)? {
             return Ok(caller);
@@ -146,7 +146,7 @@ struct Incoming<'r> {
     request: &'r HttpRequest,
     heads: &'r Heads,
     payload: Option<Payload>,
-    /// How long the body may take.
+    /// Timeout for reading the body.
     timeout: Duration,
 }
 
@@ -222,7 +222,7 @@ impl Request for Incoming<'_> {
     }
 }
 
-/// Whether the client wants server-sent events, and from where on.
+/// Whether the client requests server-sent events, and from which event to resume.
 fn live(request: &HttpRequest) -> Option<Live> {
     let text = |value: &header::HeaderValue| value.to_str().map(str::to_owned).ok();
     let headers = request.headers();
@@ -239,7 +239,7 @@ fn has_body(request: &HttpRequest) -> bool {
     length.is_some_and(|length| length != "0") || headers.contains_key(header::TRANSFER_ENCODING)
 }
 
-/// The format of the body, where one is read.
+/// The format of the request body, if the endpoint parses one.
 fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<Format>> {
     let plain = |status| Err(ApiError::plain(status, &heads.path));
     if matches!(
@@ -262,7 +262,7 @@ fn content(endpoint: &Endpoint, heads: &Heads, has_body: bool) -> Result<Option<
     }
 }
 
-/// The format of the answer, where it has one.
+/// The format of the response body, if there is one.
 fn accept(endpoint: &Endpoint, heads: &Heads) -> Result<Format> {
     let format = match endpoint.gives {
         Gives::Nothing | Gives::Json(_) | Gives::Changes | Gives::Download => Some(Format::Xml),

@@ -1,4 +1,4 @@
-//! `Hearth-Position`: the place in the changes from which somebody goes on who has read a list.
+//! `Hearth-Position`: the change feed position from which a client continues after reading a list.
 
 use actix_web::HttpResponse;
 use actix_web::http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderName, HeaderValue};
@@ -7,8 +7,8 @@ use crate::base::position::Position;
 
 const HEADER: HeaderName = HeaderName::from_static("hearth-position");
 
-/// Names the position that an answer shows. Only clients that ask for something that Openfire does
-/// not have get it, so that all others get the answers that they always got.
+/// Sets the header to the position that the response reflects. It is only sent to clients that use
+/// a feature that Openfire lacks, so that responses to Openfire clients stay identical.
 pub fn tell(response: &mut HttpResponse, position: Position) {
     let headers = response.headers_mut();
     if let Ok(value) = HeaderValue::from_str(&position.to_string()) {

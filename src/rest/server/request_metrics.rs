@@ -1,6 +1,6 @@
-//! Counts the requests of each endpoint by status, and measures how long their answers take.
+//! Request counts by endpoint and status, and request latency histograms.
 //!
-//! A request is counted under the route that it matched, so no text of a client becomes a label.
+//! A request is labelled with the route that it matched, so client input never becomes a label.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -13,7 +13,7 @@ use crate::rest::openapi;
 use crate::rest::routes::{Base, Route};
 use crate::telemetry::metrics::{Counter, Histogram, Page};
 
-/// The statuses that are counted apart.
+/// The statuses that have their own label.
 const STATUSES: [u16; 22] = [
     200, 201, 204, 302, 304, 400, 401, 403, 404, 405, 406, 408, 409, 412, 413, 415, 422, 428, 429,
     500, 502, 503,
@@ -21,7 +21,7 @@ const STATUSES: [u16; 22] = [
 /// The label of other statuses and methods.
 const OTHER: &str = "other";
 
-/// The meters of every path: one for each of its methods, and a last one for others.
+/// The meters of every route: one per method, and a last one for all other methods.
 static ROUTED: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyLock::new(|| {
     let of_base = |base: Base| {
         let routes = base.routes();
@@ -29,13 +29,13 @@ static ROUTED: LazyLock<HashMap<(Base, &'static str), Vec<Meter>>> = LazyLock::n
     };
     Base::ALL.into_iter().flat_map(of_base).collect()
 });
-/// Paths that are not served.
+/// Requests that match no route.
 pub static NOWHERE: LazyLock<Meter> = LazyLock::new(|| Meter::new("none".into(), OTHER));
 pub static DOCS: LazyLock<Meter> = LazyLock::new(|| Meter::new(openapi::DOCS.into(), "GET"));
 pub static USER_SERVICE: LazyLock<Meter> =
     LazyLock::new(|| Meter::new("/plugins/userService/userservice".into(), OTHER));
 
-/// What is measured of one method of a path.
+/// The metrics of one method of a route.
 #[derive(Debug)]
 pub struct Meter {
     endpoint: String,
@@ -55,7 +55,7 @@ impl Meter {
         }
     }
 
-    /// Notes an answer to a request that came at `since`.
+    /// Records the response to a request that arrived at `started`.
     pub fn note(&self, since: Instant, answer: &HttpResponse) {
         self.time.took(since.elapsed());
         let at = STATUSES
@@ -112,7 +112,7 @@ pub fn of(base: Base, route: Option<&Route>, method: &Method) -> &'static Meter 
     meter.unwrap_or(&NOWHERE)
 }
 
-/// Writes what was measured, in the order of the table of routes.
+/// Writes the metrics in route table order.
 pub fn write(page: &mut Page) {
     let routes = Base::ALL
         .into_iter()

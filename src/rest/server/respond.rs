@@ -1,4 +1,4 @@
-//! Writes answers and errors as HTTP responses.
+//! Converts handler results and errors to HTTP responses.
 
 use std::convert::Infallible;
 
@@ -15,10 +15,10 @@ use crate::rest::request::Answer;
 use crate::rest::request::error::ApiError;
 use crate::rest::request::negotiation::Accept;
 
-/// The log index up to which a local read is good.
+/// The last log index that a local read reflects.
 const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
 
-/// What of a request decides the form of its answer.
+/// The parts of a request that determine the format of its response.
 pub struct Heads {
     pub path: String,
     pub accept: Accept,
@@ -39,7 +39,7 @@ impl Heads {
         }
     }
 
-    /// Whether the body is a table in CSV.
+    /// Whether the request body is CSV.
     pub fn has_table(&self) -> bool {
         let kind = self.content_type.as_deref().unwrap_or_default();
         kind.trim_start()
@@ -48,7 +48,7 @@ impl Heads {
     }
 }
 
-/// A response with the headers that every answer of the API has.
+/// A response builder with the headers common to all API responses.
 pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
     const HEADERS: [(HeaderName, &str); 5] = [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
@@ -70,7 +70,7 @@ pub fn with_headers(status: StatusCode) -> HttpResponseBuilder {
     response
 }
 
-/// `applied` is the log index that a local read shows.
+/// `applied` is the last log index that a local read reflects.
 pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> HttpResponse {
     let status = match &answer {
         Answer::Empty(status) | Answer::Body { status, .. } => *status,
@@ -102,7 +102,7 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> Ht
             response.content_type(content_type).streaming(pieces)
         }
         Answer::Live(pieces) => {
-            response.insert_header(("x-accel-buffering", "no")); // nginx would keep events back
+            response.insert_header(("x-accel-buffering", "no")); // nginx would buffer the events
             let pieces = pieces.map(Ok::<_, Infallible>);
             response.content_type("text/event-stream").streaming(pieces)
         }
@@ -114,7 +114,7 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> Ht
                 .streaming(parts)
         }
     };
-    // HTTP/1.0 has no chunks: the body ends with the connection.
+    // HTTP/1.0 has no chunked encoding, so closing the connection ends the body.
     if response.body().size() == BodySize::Stream && heads.version < Version::HTTP_11 {
         response.head_mut().no_chunking(true);
         response
@@ -124,7 +124,7 @@ pub fn respond((answer, tag): Tagged, applied: Option<u64>, heads: &Heads) -> Ht
     response
 }
 
-/// An error in the form that the client can read.
+/// Encodes an error in a format that the client accepts.
 pub fn refuse(error: &ApiError, heads: &Heads) -> HttpResponse {
     let format = heads.accept.error(heads.content_type.as_deref());
     let body = ErrorBody {

@@ -1,7 +1,7 @@
-//! Answers while the node is starting: it is live, but not ready.
+//! Serves health probes while the node is starting: live, but not ready.
 //!
-//! A start can take long, since the node may have to join its cluster and read its data. Without an
-//! answer an orchestrator would take it for dead.
+//! Startup can take a long time, because the node may have to join its cluster and load its data.
+//! Without a response, an orchestrator would consider it dead.
 
 use std::io;
 use std::net::TcpListener;
@@ -20,10 +20,10 @@ use crate::rest::routes::Base;
 
 const CONNECTIONS: usize = 256;
 const REQUEST_TIME: Duration = Duration::from_secs(1);
-/// After how many seconds clients should ask again.
+/// The value of `Retry-After`, in seconds.
 const RETRY_AFTER: u32 = 1;
 
-/// Answers on the port of the API until the API can.
+/// Serves the API port until the API is ready.
 pub struct StartupServer(Server);
 
 impl StartupServer {
@@ -39,7 +39,7 @@ impl StartupServer {
         Server::start("startup", listener, vec![Arc::new(Starting)], settings).map(Self)
     }
 
-    /// Ends. Connections that come now wait for the next server on this listener.
+    /// Stops the server. New connections queue on the listener until the next server accepts them.
     pub async fn stop(self) {
         self.0.stop().await;
     }

@@ -1,4 +1,4 @@
-//! The legacy User Service: users, contacts and groups by query parameters.
+//! The legacy User Service: manages users, rosters and groups through query parameters.
 //!
 //! It is older than the REST API, and old scripts and plugins still use it. Its secret is part of
 //! the URL, so a query must never be logged.
@@ -35,12 +35,12 @@ pub use operations::TYPES;
 const VIA: &str = "User Service";
 const ALLOW: &str = "GET,POST,OPTIONS";
 
-/// Where the service is asked.
+/// The path under which the service is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Address {
     /// Below the REST API.
     Current,
-    /// Where older documents and plugins have it.
+    /// The paths used by older documentation and plugins.
     Alias,
 }
 
@@ -98,7 +98,7 @@ impl UserService {
                 return reply.unwrap_or_else(|error| error).respond();
             }
             Method::OPTIONS => HttpResponse::Ok(),
-            // COMPAT(openfire): there HEAD does what GET does. Here it is not allowed.
+            // COMPAT(openfire): Openfire treats HEAD like GET. Hearth rejects it.
             _ => HttpResponse::MethodNotAllowed(),
         };
         allow.insert_header((header::ALLOW, ALLOW)).finish()
@@ -136,7 +136,7 @@ impl UserService {
         operations::run(&self.service, &caller, &parameters).await
     }
 
-    /// The body, if it holds parameters.
+    /// Reads the body if it is a URL-encoded form.
     async fn form(&self, request: &HttpRequest, payload: Payload) -> Result<Bytes, Reply> {
         if !is_form(request) {
             return Ok(Bytes::new());

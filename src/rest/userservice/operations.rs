@@ -10,7 +10,7 @@ use crate::base::jid::{BareJid, Localpart};
 use crate::base::secrets::Secret;
 use crate::state::Refusal;
 
-/// What `type` can be.
+/// The valid values of `type`.
 pub const TYPES: [&str; 10] = [
     "add",
     "delete",
@@ -24,7 +24,7 @@ pub const TYPES: [&str; 10] = [
     "usergrouplist",
 ];
 
-/// Does what the parameter `type` asks for.
+/// Executes the operation that `type` selects.
 pub async fn run(
     service: &Service,
     caller: &Caller,
@@ -76,7 +76,7 @@ fn account(username: &Localpart, parameters: &Parameters) -> Account {
     }
 }
 
-/// COMPAT(openfire): the user stays even if it cannot join its groups.
+/// COMPAT(openfire): the user is still created if adding it to its groups fails.
 async fn add(
     service: &Service,
     caller: &Caller,
@@ -126,7 +126,7 @@ fn contact(parameters: &Parameters) -> Result<(BareJid, Item), Reply> {
     Ok((jid, item))
 }
 
-/// COMPAT(openfire): removing a contact that is not there succeeds.
+/// COMPAT(openfire): removing a roster item that does not exist succeeds.
 async fn remove(
     service: &Service,
     caller: &Caller,

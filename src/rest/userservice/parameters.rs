@@ -18,15 +18,15 @@ impl Parameters {
         }
     }
 
-    /// The first value of this name. The query comes before the form.
+    /// The first value of the parameter. The query takes precedence over the form.
     pub fn get(&self, name: &str) -> Option<&str> {
         self.query.get(name).or_else(|| self.form.get(name))
     }
 
-    /// Whether the request is only a try.
+    /// Whether the request is a dry run.
     ///
     /// # Errors
-    /// That is not clear.
+    /// The `dryRun` parameter is malformed.
     pub fn is_dry_run(&self) -> Result<bool, ApiError> {
         Ok(is_asked(&self.query)? | is_asked(&self.form)?)
     }
@@ -35,7 +35,7 @@ impl Parameters {
         self.get(name).map(str::to_owned)
     }
 
-    /// The parts of a value between commas, but for empty ones. White space belongs to them.
+    /// Splits a value at commas and drops empty parts. Whitespace is not trimmed.
     pub fn list(&self, name: &str) -> Option<Vec<String>> {
         let parts = |value: &str| {
             let parts = value.split(',').filter(|part| !part.is_empty());

@@ -1,4 +1,4 @@
-//! The replies of the User Service: an element of XML, nearly always with status 200.
+//! Responses of the User Service: a single XML element, almost always with status 200.
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
@@ -11,11 +11,11 @@ use crate::telemetry::LogRateLimit;
 /// An error code; clients match on its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code {
-    /// Something is missing or cannot be used.
+    /// A parameter is missing or invalid.
     Illegal,
-    /// There is no such user or contact.
+    /// The user or roster item does not exist.
     NotFound,
-    /// The user or the contact exists already.
+    /// The user or roster item already exists.
     Exists,
     /// The contact belongs to a shared group.
     SharedGroup,
@@ -44,7 +44,7 @@ impl Code {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
     pub status: StatusCode,
-    /// After how many seconds to ask again.
+    /// The value of `Retry-After`, in seconds.
     pub retry_after: Option<u32>,
     pub body: String,
 }
@@ -58,12 +58,12 @@ impl Reply {
         }
     }
 
-    /// COMPAT(openfire): in lower case, whatever its documentation says.
+    /// COMPAT(openfire): lower case, contrary to Openfire's documentation.
     pub fn done() -> Self {
         Self::ok("<result>ok</result>".into())
     }
 
-    /// Names of groups.
+    /// A list of group names.
     pub fn groups<'a>(names: impl Iterator<Item = &'a str>) -> Self {
         let name = |name| format!("<groupname>{}</groupname>", escaped(name, Place::Text));
         let names: String = names.map(name).collect();
@@ -77,7 +77,7 @@ impl Reply {
         }
     }
 
-    /// The refusal of a caller with too many failed logins.
+    /// The response to a caller with too many failed logins.
     pub fn throttled(seconds: u32) -> Self {
         Self {
             retry_after: Some(seconds),

@@ -1,5 +1,5 @@
-//! Tells receivers what changes, from the node that leads: in order, one delivery at a time, and
-//! again until it is accepted.
+//! Webhook delivery. The leader sends change events to each receiver in order, one batch at a time,
+//! and retries until the batch is accepted.
 //!
 //! Each webhook has a task. It commits the end of a batch before the first attempt, so every retry has the
 //! same events and `webhook-id`, also at a new leader. Other progress is committed once a second.
@@ -30,18 +30,18 @@ use crate::state::webhooks::{Command as Change, Failure, Progress, Standing, Web
 use crate::state::{Command, State};
 use crate::telemetry::health::Check;
 
-/// How often the log gets to know what was delivered.
+/// How often delivery progress is committed to the Raft log.
 const ROUND: Duration = Duration::from_secs(1);
-/// How much one delivery has at most: events, and bytes.
+/// The maximum size of one delivery: events and bytes.
 const DELIVERY: (usize, usize) = (50, 16 * 1024);
-/// The pauses before the second try and before all late ones, in seconds.
+/// The initial and the maximum retry backoff, in seconds.
 const PAUSES: (u64, u64) = (5, 3600);
-/// The longest pause that a receiver can ask for, in seconds.
+/// The longest `Retry-After` that is honoured, in seconds.
 const RETRY_AFTER_MAX: u64 = 86_400;
-/// After how long the position is noted of a webhook that had nothing to tell.
+/// How long a webhook may go without matching events before its position is advanced anyway.
 const NOTED: Duration = Duration::from_secs(3600);
 
-/// A task that tells one receiver.
+/// The delivery task of one webhook.
 struct Sender {
     webhook: Arc<Webhook>,
     standing: watch::Receiver<Standing>,
@@ -55,7 +55,8 @@ impl Drop for Sender {
 }
 
 impl Sender {
-    /// Whether nobody has changed the webhook since. Its secret may be another one.
+    /// Whether the webhook is unchanged since the task started. Rotating its secret does not count
+    /// as a change.
     fn is_for(&self, now: &Webhook) -> bool {
         self.webhook.tag == now.tag
     }
@@ -90,7 +91,7 @@ impl Dispatcher {
         }
     }
 
-    /// The progress that the log does not have yet.
+    /// The progress that has not been committed yet.
     fn progress(&self, state: &State) -> Vec<Progress> {
         let progress = self.senders.iter().filter_map(|(id, sender)| {
             let (mut standing, tag) = (sender.standing.borrow().clone(), sender.webhook.tag);
@@ -178,7 +179,7 @@ impl Delivery {
                 Ok(()) if self.told.borrow().is_off => return,
                 Ok(()) => {}
                 Err(error) => {
-                    tracing::debug!(%error, "a webhook waits for the cluster");
+                    tracing::debug!(%error, "webhook delivery is waiting for the cluster");
                     sleep(ROUND).await;
                 }
             }
@@ -216,7 +217,7 @@ impl Delivery {
         self.service.act_repeatedly(advance).await
     }
 
-    /// Waits for something to tell, and tries once to deliver it.
+    /// Waits for events and makes one delivery attempt.
     async fn deliver_next(&self) -> Result<(), FollowError> {
         let Standing {
             position,
@@ -249,7 +250,7 @@ impl Delivery {
             .unwrap_or(read);
         batch.truncate(end);
         if batch.events.is_empty() {
-            // The types or the owner's rights have changed since the first attempt.
+            // The event types or the owner's permissions have changed since the first attempt.
             self.told.send_replace(Standing::at(end));
             return Ok(());
         }
@@ -263,7 +264,8 @@ impl Delivery {
         Ok(())
     }
 
-    /// Waits for events. `None` if the webhook may not read any more.
+    /// Waits for a batch of events. `None` if the webhook has lost access, or if it was idle for
+    /// [`NOTED`] and only its position advanced.
     async fn collect(&self, reader: &mut Reader) -> Result<Option<Batch>, FollowError> {
         let began = std::time::Instant::now();
         let mut batch = Batch::new(DELIVERY.0, DELIVERY.1);
@@ -294,14 +296,14 @@ impl Delivery {
         }
     }
 
-    /// Tries once. If the receiver accepts, `next` is how things are then.
+    /// Makes one delivery attempt. If the receiver accepts it, `next` becomes the delivery status.
     async fn send(&self, id: &str, events: Vec<WebhookEvent>, next: Standing, happened: Timestamp) {
         let delivery = WebhookDelivery {
             events,
             next: next.position.to_string(),
         };
         let body = json!(delivery).to_string();
-        // A secret that was rotated before the event signs it already.
+        // Use the current secret, so that a rotation that preceded the event applies to it.
         let now = self.service.local().webhooks.get(self.id).cloned();
         let webhook = now.unwrap_or_else(|| Arc::clone(&self.webhook));
         let id = id.to_owned();
@@ -344,8 +346,8 @@ impl Delivery {
     }
 }
 
-/// How long to wait after so many failures. Random times keep receivers from being overrun when they
-/// come back.
+/// Exponential backoff after `failures` failed attempts. Jitter avoids a thundering herd when a
+/// receiver recovers.
 fn pause(times: u32, retry_after: Option<u64>, random: u8) -> Duration {
     let (first, most) = PAUSES;
     let doubled = 2_u64

@@ -1,4 +1,4 @@
-//! Webhooks, in JSON: `/hearth/v1/webhooks`.
+//! The JSON API for managing webhooks: `/hearth/v1/webhooks`.
 
 mod delivery;
 mod health;
@@ -141,7 +141,7 @@ fn refused(error: ServiceError, call: &Call) -> ApiError {
     map(error, |error| match error {
         ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(absent(call)),
         ServiceError::Refused(Refusal::TooMany(_)) => {
-            let message = "There are 100 webhooks already";
+            let message = "The limit of 100 webhooks has been reached";
             Some(ApiError::conflict("TooManyException", message, "webhooks"))
         }
         ServiceError::Invalid(Invalid::Webhook(why)) => Some(ApiError::illegal(*why, "")),

@@ -1,7 +1,8 @@
-//! Sends one delivery, signed as Standard Webhooks says.
+//! Sends one webhook delivery, signed according to the Standard Webhooks specification.
 //!
-//! The address of the receiver is looked up and checked each time, and that very address is dialled.
-//! So neither its name nor a redirect leads into the network behind this node.
+//! SSRF protection: the receiver's host is resolved and checked on every attempt, and the
+//! connection uses exactly the checked address. Neither DNS rebinding nor a redirect can reach this
+//! node's internal network.
 
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime};
@@ -23,18 +24,18 @@ use crate::config::Webhooks;
 use crate::http::trust;
 use crate::state::webhooks::Webhook;
 
-/// How long a delivery may take.
+/// Timeout of one delivery attempt.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// What the receiver answers.
+/// The receiver's response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub status: u16,
-    /// After how many seconds to try again.
+    /// The value of `Retry-After`, in seconds.
     pub retry_after: Option<u64>,
 }
 
-/// Finds only addresses that may be dialled.
+/// A DNS resolver that rejects addresses that are neither public nor allowlisted.
 #[derive(Debug)]
 struct Guard {
     allowed: AddressList,
@@ -58,7 +59,7 @@ impl Resolver for Guard {
         match found.iter().find(|found| !self.lets(found.ip())) {
             Some(found) => {
                 let why = format!(
-                    "{} is no public address, and not in webhooks.allow",
+                    "{} is not a public address and is not in webhooks.allow",
                     found.ip()
                 );
                 Err(ureq::Error::Other(why.into()))
@@ -68,10 +69,10 @@ impl Resolver for Guard {
     }
 }
 
-/// A client that follows no redirects and knows no proxies.
+/// An HTTP client that follows no redirects and uses no proxies.
 ///
 /// # Errors
-/// There are no certificates to trust.
+/// No trusted certificates can be loaded.
 pub fn agent(config: &Webhooks) -> Result<Agent, String> {
     let guard = Guard {
         allowed: config.allowed(),
@@ -83,7 +84,7 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
         .max_redirects(0)
         .max_redirects_will_error(false)
         .proxy(None)
-        .max_idle_connections(0) // an old connection would go to an address of then
+        .max_idle_connections(0) // a pooled connection would skip the address check
         .timeout_global(Some(PATIENCE))
         .user_agent(concat!("hearth/", env!("CARGO_PKG_VERSION")))
         .tls_config(trust::certificates(config.ca.as_deref())?)
@@ -92,10 +93,10 @@ pub fn agent(config: &Webhooks) -> Result<Agent, String> {
     Ok(Agent::with_parts(settings, connector, guard))
 }
 
-/// Sends a body, and waits for the answer. It blocks.
+/// Posts the body and blocks until the response arrives.
 ///
 /// # Errors
-/// The receiver cannot be reached, or does not answer in time.
+/// The receiver is unreachable or times out.
 pub fn post(agent: &Agent, webhook: &Webhook, id: &str, body: &str) -> Result<Answer, String> {
     let now = Timestamp::now();
     let mut request = agent.post(webhook.settings.url.as_str());

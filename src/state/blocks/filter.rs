@@ -165,8 +165,8 @@ impl Facts {
     }
 }
 
-/// A message of a room or the server for an account that has privacy lists. Effects cannot ask
-/// questions, so it visits the collections that complete its filter.
+/// A message from a room or the server to an account that has privacy lists. Effects cannot declare
+/// lookups, so it visits the collections that complete its filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Filtering {
     pub message: Arc<Message>,

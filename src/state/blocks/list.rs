@@ -136,7 +136,7 @@ impl List {
         matches!(last, Some(Peer::Group(_) | Peer::Subscription(_)))
     }
 
-    /// Whether the list allows a stanza from or to somebody whom `peers` describe.
+    /// Whether the list allows a stanza from or to the entity that `peers` describe.
     pub(super) fn allows(&self, peers: &[Peer], kind: StanzaKind) -> bool {
         let first_match = |peer: &Peer| {
             let start = self.0.partition_point(|item| item.peer < *peer);

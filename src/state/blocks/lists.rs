@@ -69,7 +69,7 @@ impl Lists {
         default.flat_map(|list| list.blocked()).collect()
     }
 
-    /// Whether the blocklist says all that these lists do.
+    /// Whether these lists hold nothing but the blocklist.
     pub fn only_block(&self) -> bool {
         let is_blocklist = |(name, list): (&Arc<str>, &Arc<List>)| {
             self.default.as_ref() == Some(name) && list.only_blocks()

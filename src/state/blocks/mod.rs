@@ -77,9 +77,9 @@ struct Record {
 #[derive(Clone, Debug, Default)]
 pub struct Blocks {
     by_owner: OrdMap<Localpart, Arc<Lists>>,
-    /// Who has an item about a JID. Derived from `by_owner`.
+    /// The users that have an item for each JID. Derived from `by_owner`.
     owners: MultiMap<BareJid, Localpart>,
-    /// Who has items that match by roster group or subscription. Derived from `by_owner`.
+    /// The users with items that match by roster group or subscription. Derived from `by_owner`.
     roster_users: OrdSet<Localpart>,
 }
 

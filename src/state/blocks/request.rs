@@ -12,7 +12,7 @@ use crate::state::{Context, Effect, Event, Facts, Output, Question, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {
-    /// The full JID of the session that asks.
+    /// The full JID of the requesting session.
     pub jid: Jid,
     pub serial: u64,
     pub change: Change,

@@ -1,4 +1,4 @@
-//! What changes of users, groups, rosters and privacy lists cost.
+//! Cost estimates for changes to users, groups, rosters and privacy lists.
 
 use super::Cost;
 use super::estimate::{ENVELOPE, text_len};
@@ -6,9 +6,9 @@ use super::messages::from_server;
 use crate::state::affiliations::Affiliate;
 use crate::state::{Answer, Collection, Question, State, blocks, groups, rosters, users};
 
-/// Moving one person into or out of a group, in microseconds.
+/// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;
-/// Storing one group with its indexes, and telling sessions and rooms about it.
+/// Storing one group with its indexes, and notifying sessions and rooms.
 const PER_GROUP: usize = 30;
 /// Changing one room or roster that names a user or group.
 const PER_REFERENCE: usize = 10;

@@ -1,4 +1,4 @@
-//! The cost of a proposal: its size, plus whatever it multiplies.
+//! The cost of a proposal: its size, plus its amplification.
 //!
 //! The matches here and in the sibling modules have no wildcard, so a new command does not compile
 //! until it has an estimate.
@@ -19,7 +19,7 @@ impl Cost {
         Self::entry(size) + amplification(&proposal.command, size, state)
     }
 
-    /// Replicating and decoding so many bytes, and storing them once.
+    /// Replicating and decoding this many bytes, and storing them once.
     pub(super) fn entry(bytes: usize) -> Self {
         Self {
             entry_bytes: bytes,
@@ -27,7 +27,7 @@ impl Cost {
         }
     }
 
-    /// A list of short items that is so long when encoded. Each item is inserted into a few maps.
+    /// A list of short items with this encoded size. Each item is inserted into a few maps.
     pub(super) fn bulk(bytes: usize) -> Self {
         Self::work(bytes / 8)
     }

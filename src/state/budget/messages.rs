@@ -1,4 +1,5 @@
-//! What messages cost: each is stored once, and sent to every client that gets it or a copy.
+//! Cost estimates for messages: each is stored once, and sent to every client that gets it or a
+//! carbon copy.
 
 use super::estimate::{ENVELOPE, encoded_len};
 use super::{Budget, Cost, OverBudget};
@@ -8,13 +9,13 @@ use crate::state::messages::{Command, NewMessage, Retraction, RoomText};
 
 /// Routing and archiving a message, in microseconds.
 const ROUTING: usize = 12;
-/// Noting that one session has to confirm it.
+/// Recording that one session must acknowledge it.
 const PER_SESSION: usize = 3;
 /// Overwriting a record of the archive, which rewrites its block.
 const OVERWRITING: usize = 50;
 /// How many bytes the archive writes in a microsecond.
 const ARCHIVE_RATE: usize = 60;
-/// What a proposal has besides its messages: the sender, the domain and a few numbers.
+/// The size of a proposal without its messages: the sender, the domain and a few numbers.
 const PROPOSAL_BYTES_MAX: usize = 8 << 10;
 
 pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
@@ -31,7 +32,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
 /// How many of a client's messages, from the first on, fit into one log entry.
 ///
 /// # Errors
-/// Not even the first one does.
+/// Not even the first message fits.
 pub fn affordable_messages(
     from: &Jid,
     messages: &[NewMessage],
@@ -89,7 +90,7 @@ fn retract(retraction: &Retraction, size: usize, state: &State) -> Cost {
     Cost::work(work) + broadcast.unwrap_or_default()
 }
 
-/// A message that the server writes, such as an invitation, to a user with so many sessions.
+/// A message that the server writes, such as an invitation, to a user with this many sessions.
 pub(super) fn from_server(bytes: usize, sessions: usize) -> Cost {
     Cost::work(2 * ROUTING + bytes / ARCHIVE_RATE)
         + Cost::stored(bytes)

@@ -1,8 +1,9 @@
-//! The budget of one log entry (D16).
+//! The cost budget of one log entry.
 //!
-//! Every node applies a committed entry, again at each start, and applies nothing else meanwhile. So
-//! an expensive entry has to be rejected before the log. [`Cost::of`] estimates what a command will
-//! cost in a given state, without executing it, and [`Budget::check`] compares that with a limit.
+//! Every node applies a committed entry, replays it at each start, and applies nothing else
+//! meanwhile. So an expensive entry must be rejected before it reaches the log. [`Cost::of`]
+//! estimates what a command will cost in a given state, without executing it, and [`Budget::check`]
+//! compares that with a limit.
 //!
 //! The estimate is not a rule of the replicated state: it may change between releases, and it also
 //! protects a cluster that still writes an older format. The state can change before the entry is
@@ -29,20 +30,20 @@ const MIB: usize = 1 << 20;
 pub struct Cost {
     /// The encoded entry.
     pub entry_bytes: usize,
-    /// What is written to ledgers, or rendered for clients and held in memory.
+    /// Bytes written to tables, or rendered for clients and held in memory.
     pub stored_bytes: usize,
-    /// What is written to the sockets of all clients together.
+    /// Bytes written to the sockets of all clients together.
     pub sent_bytes: usize,
     /// CPU time to apply the entry and dispatch its events, in microseconds of a release build.
     pub work: usize,
 }
 
-/// The most that an entry may cost.
+/// The maximum cost of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget(pub Cost);
 
 impl Budget {
-    /// For what XMPP clients cause, and for a node's own housekeeping.
+    /// For entries caused by XMPP clients, and for a node's own housekeeping.
     pub const CLIENT: Self = Self(Cost {
         entry_bytes: 2 * MIB,
         stored_bytes: 4 * MIB,
@@ -59,7 +60,7 @@ impl Budget {
     });
 
     /// # Errors
-    /// The first resource of which `cost` needs too much.
+    /// The first resource whose limit `cost` exceeds.
     pub fn check(&self, cost: Cost) -> Result<(), OverBudget> {
         let Self(max) = self;
         let resources = [

@@ -1,4 +1,4 @@
-//! What changes of pubsub nodes cost: events times subscribers, and changes times items.
+//! Cost estimates for changes to PubSub nodes: events times subscribers, and changes times items.
 //!
 //! Contacts who get a PEP event because their client asked for that kind are not counted: the publisher
 //! does not choose them, and their connections load large payloads at their own pace.
@@ -12,7 +12,7 @@ use crate::base::jid::Localpart;
 use crate::state::State;
 use crate::state::pubsub::{Address, Command, Host, Node, Revision};
 
-/// How many owners a subscription request goes to at most.
+/// The maximum number of owners that a subscription request is sent to.
 const OWNERS_ASKED: usize = 100;
 
 pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
@@ -55,7 +55,7 @@ pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
     }
 }
 
-/// Items that an older protocol changes: bookmarks in private storage, or the photo of a vCard.
+/// Items that a legacy protocol changes: bookmarks in private storage, or the photo of a vCard.
 pub(super) fn account_revision(user: &Localpart, new: &Revision, state: &State) -> Cost {
     revision(Host::Account(user.clone()), new, state)
 }
@@ -70,7 +70,7 @@ pub(super) fn revision(host: Host, new: &Revision, state: &State) -> Cost {
     changes.sum()
 }
 
-/// One change of a node with so many items, and its event for all subscribers who can be online.
+/// One change of a node with this many items, and its event for all subscribers who can be online.
 fn change(node: Option<&Arc<Node>>, items: usize, text: usize, state: &State) -> Cost {
     let subscribers = node.map_or(0, |node| node.subscribers());
     let online = subscribers.min(state.sessions.len());

@@ -1,4 +1,5 @@
-//! What changes of rooms cost: invitations times their text, and events times the occupants.
+//! Cost estimates for changes to rooms: invitations times their text, and events times the
+//! occupants.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ use crate::state::rooms::{
 
 /// Granting or revoking one affiliation, in microseconds.
 const PER_AFFILIATION: usize = 4;
-/// How many admins a request for membership goes to at most.
+/// The maximum number of admins that a membership request is sent to.
 const ADMINS_ASKED: usize = 100;
 
 pub(super) fn cost(command: &Command, size: usize, state: &State) -> Cost {
@@ -130,17 +131,17 @@ impl<'s> Target<'s> {
         self.room.affiliations.of(&affiliate)
     }
 
-    /// Storing the room reviews the role of every occupant.
+    /// Storing the room re-evaluates the role of every occupant.
     fn commit(&self) -> Cost {
         Cost::work(20 + self.occupants() / 2)
     }
 
-    /// Events with a text of so many bytes, each sent to all occupants.
+    /// Events with a text of this many bytes, each sent to all occupants.
     fn announce(&self, events: usize, text: usize) -> Cost {
         self.announce_to(self.occupants(), events, text)
     }
 
-    /// An event is rendered in up to three variants, and all occupants are looked at for it.
+    /// An event is rendered in up to three variants, and all occupants are scanned for it.
     fn announce_to(&self, recipients: usize, events: usize, text: usize) -> Cost {
         if self.occupants() == 0 {
             return Cost::default();
@@ -248,7 +249,7 @@ impl<'s> Target<'s> {
         own * sessions + others
     }
 
-    /// A room that becomes members-only removes everybody else.
+    /// A room that becomes members-only removes all unaffiliated occupants.
     fn configure(&self, settings: &Settings) -> Cost {
         let guests = self.room.iter().filter(|one| one.affiliation.is_none());
         let removed = usize::from(settings.members_only) * guests.count();
@@ -257,7 +258,7 @@ impl<'s> Target<'s> {
     }
 }
 
-/// The invitations for a user, or for everybody in a group.
+/// The invitations for a user, or for all members of a group.
 fn invitations(name: &UserOrGroup, bytes: usize, state: &State) -> Cost {
     let invite = |user: &BareJid| from_server(bytes + user.len(), sessions_of(user, state));
     let group = |name: &str| Some(from_server(bytes, 1) * state.groups.get(name)?.len());

@@ -1,7 +1,8 @@
-//! The feed: which items each log entry has touched, so that others can follow the state.
+//! The change feed: records which items each log entry changed, so that API clients can follow the
+//! state.
 //!
-//! The entries are in a ledger on disk, and say what has changed, but never its content. The state
-//! counts them, and says which ones have expired.
+//! Feed entries are stored in an on-disk table and identify the changed items without their
+//! content. The state only tracks the newest and the last expired entry.
 
 mod rosters;
 mod touch;
@@ -23,10 +24,10 @@ pub use tracked_map::{Before, TrackedMap};
 /// The first format that has a feed.
 pub const FORMAT: u8 = 2;
 
-/// How many items one entry names. A log entry that touches more of them has several.
+/// The maximum number of items in one feed entry. A log entry that changes more gets several.
 const TOGETHER: usize = 256;
 
-/// What one request of a log entry has touched.
+/// The items changed by one request of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Touched {
     pub origin: Origin,
@@ -35,11 +36,11 @@ pub struct Touched {
     pub touches: Vec<Touch>,
 }
 
-/// What else is known of a log entry.
+/// Metadata about the log entry that caused a change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Origin {
-    /// Who has made the change, and the number of the audit entry about it. Clients and nodes change
-    /// much that is not audited.
+    /// The author of the change and the number of its audit entry. Many changes by XMPP clients and
+    /// nodes are not audited.
     pub audited: Option<(String, u64)>,
     /// The old and the new name of a user.
     pub renamed: Option<(String, String)>,
@@ -48,32 +49,32 @@ pub struct Origin {
     pub renamed_group: Option<(String, String)>,
 }
 
-/// An entry of the ledger.
+/// An entry in the feed's table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The index of the log entry.
     pub index: u64,
     pub at: Timestamp,
     pub origin: Origin,
-    /// How many touches of the same log entry come before these.
+    /// The number of changes of the same log entry that precede these.
     pub before: u32,
     pub touches: Vec<Touch>,
 }
 
 impl Entry {
-    /// Reads an entry of the ledger.
+    /// Decodes a stored feed entry.
     ///
     /// # Errors
-    /// The bytes are damaged.
+    /// The bytes are corrupt.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         encoding::decode(bytes)
     }
 }
 
-/// Names an entry of the ledger.
+/// Identifies a feed entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark {
-    /// Its number, or 0.
+    /// The entry's number, or 0 for none.
     pub number: u64,
     /// The index of its log entry.
     pub index: u64,
@@ -81,30 +82,29 @@ pub struct Mark {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Forgets all entries up to this one.
+    /// Expires all entries up to and including this one.
     Expire(Mark),
 }
 
-/// The two ends of the ledger.
+/// The bounds of the feed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Changes {
     newest: Mark,
-    /// The last one that has expired. The feed has all that came after it.
+    /// The last expired entry. The feed contains all later ones.
     expired: Mark,
 }
 
 impl Changes {
-    /// The newest entry.
     pub fn newest(&self) -> Mark {
         self.newest
     }
 
-    /// The last log entry that is not in the feed any more.
+    /// The last entry that has expired from the feed.
     pub fn expired(&self) -> Mark {
         self.expired
     }
 
-    /// The numbers of the entries.
+    /// The numbers of the retained entries.
     pub fn keys(&self) -> Range<u64> {
         self.expired.number + 1..self.newest.number + 1
     }
@@ -155,7 +155,7 @@ impl Collection for Changes {
         match effect {
             Effect::Touched(touched) => self.append(cx, *touched),
             Effect::FormatRaised(_) if self.newest.number == 0 => {
-                // Nothing was noted until now.
+                // The feed has no record of earlier log entries.
                 self.expired.index = cx.index;
                 Output::default()
             }
@@ -164,7 +164,7 @@ impl Collection for Changes {
     }
 
     fn records(&self) -> Records<'_> {
-        // Older releases know no such collection.
+        // Omitted while empty, because older releases do not know this collection.
         let record = (*self != Self::default()).then(|| encoding::record(self));
         Box::new(record.into_iter())
     }

@@ -9,15 +9,15 @@ use super::{Deed, Kind, Touch};
 use crate::base::jid::Localpart;
 use crate::state::{Effect, Output};
 
-/// The most rosters that get an event of their own.
+/// The maximum number of rosters that get individual events.
 pub const NAMED_ROSTERS_MAX: usize = 256;
 
 /// A superset of the rosters that have changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AffectedRosters {
-    /// By owner. A name need not have an account.
+    /// The rosters of these owners. An owner need not have an account.
     Of(BTreeSet<Localpart>),
-    /// Too many to name.
+    /// Too many to list.
     All,
 }
 

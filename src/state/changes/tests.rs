@@ -1,4 +1,4 @@
-//! The feed says what differs between two states, whatever commands lie between them.
+//! Tests that the feed reports the difference between two states for any sequence of commands.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,7 +73,7 @@ fn items(state: &State) -> Items {
     items
 }
 
-/// What makes one state of the other.
+/// The changes that turn `before` into `after`.
 fn difference(before: &Items, after: &Items) -> Vec<Touch> {
     let all: BTreeSet<_> = before.keys().chain(after.keys()).collect();
     let touch = |item: &(Kind, String)| {
@@ -113,8 +113,8 @@ proptest! {
             for touch in difference(&before, &after) {
                 prop_assert!(told.contains(&touch), "{touch:?} is missing after {:?}: {told:?}", proposal.command);
             }
-            // More may have changed than clients can read: an account is locked, an item changes and
-            // changes back.
+            // The feed may report changes that clients cannot see, such as a locked account or an
+            // item that changed and changed back.
             for touch in told {
                 let item = (touch.kind, touch.name.clone());
                 let there = (before.contains_key(&item), after.contains_key(&item));
@@ -192,7 +192,7 @@ fn a_log_entry_that_touches_much_has_several_entries() {
     assert_eq!(world.state.changes.keys(), 1..4);
 }
 
-/// Old nodes have no such ledger.
+/// Old nodes have no feed table.
 #[test]
 fn an_entry_of_format_1_is_not_in_the_feed() {
     let mut state = writing(formats::OLDEST);

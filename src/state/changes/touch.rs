@@ -1,4 +1,4 @@
-//! Finds the items that a change has touched, by their old and new values.
+//! Detects changed items by comparing their old and new values.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::formats::Since;
 use crate::base::scopes::{Area, Scope};
 
-/// What an item is.
+/// The type of a changed item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
     Users,
@@ -21,7 +21,7 @@ pub enum Kind {
     Properties,
     Keys,
     Nodes,
-    /// Nodes of publish-subscribe, without what is published in them.
+    /// PubSub nodes, excluding their published items.
     PubSub,
     /// Chat services.
     #[serde(serialize_with = "Since::<3>::unit")]
@@ -29,7 +29,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// What belongs together in the API, and how it is called there.
+    /// Each kind with its name and permission area in the API.
     pub const ALL: [(Self, &'static str, Area); 11] = [
         (Self::Users, "users", Area::Users),
         (Self::Groups, "groups", Area::Groups),
@@ -46,7 +46,7 @@ impl Kind {
 
     fn entry(self) -> (Self, &'static str, Area) {
         let found = Self::ALL.into_iter().find(|(kind, ..)| *kind == self);
-        found.unwrap_or(Self::ALL[0]) // the table has all of them
+        found.unwrap_or(Self::ALL[0]) // `ALL` lists every kind
     }
 
     pub fn named(name: &str) -> Option<Self> {
@@ -58,7 +58,7 @@ impl Kind {
         self.entry().1
     }
 
-    /// The first format in which the feed has such items.
+    /// The first format in which the feed reports this kind.
     pub fn first_format(self) -> u8 {
         match self {
             Self::Services => 3,
@@ -66,7 +66,7 @@ impl Kind {
         }
     }
 
-    /// What a key or an assistant needs to read such items.
+    /// The scope that an API key or a delegated administrator needs to read items of this kind.
     pub fn scope(self) -> Scope {
         let area = self.entry().2;
         Scope {
@@ -76,18 +76,18 @@ impl Kind {
     }
 }
 
-/// What has happened to an item.
+/// How an item changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Deed {
     Created,
     Updated,
     Deleted,
-    /// Any item of the kind may have changed. The touch has no name.
+    /// Any item of the kind may have changed. The change has no item name.
     #[serde(serialize_with = "Since::<3>::unit")]
     Invalidated,
 }
 
-/// An item that a log entry has touched.
+/// A change to one item by a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Touch {
     pub kind: Kind,
@@ -96,10 +96,10 @@ pub struct Touch {
     pub deed: Deed,
 }
 
-/// The old and the new value of a key. There is none where the map lacks the key.
+/// A key with its old and new value. A value is `None` if that map lacks the key.
 pub type Differing<'m, K, V> = (&'m K, Option<&'m V>, Option<&'m V>);
 
-/// The keys whose values are not the same in both maps. What these share is not compared.
+/// The keys whose values differ between the maps. Structurally shared subtrees are skipped.
 pub fn differing<'m, K: Ord, V: PartialEq>(
     before: &'m OrdMap<K, V>,
     after: &'m OrdMap<K, V>,
@@ -111,8 +111,8 @@ pub fn differing<'m, K: Ord, V: PartialEq>(
     })
 }
 
-/// What has happened to items whose values may have changed. `shown` has the part of a value that readers see; there
-/// is no item without one.
+/// Classifies the changes to items whose values may differ. `visible` returns the part of a value
+/// that readers see, or `None` if the item does not exist for them.
 pub fn touches<'m, K: 'm, V: 'm, S: PartialEq>(
     kind: Kind,
     changed: impl Iterator<Item = Differing<'m, K, V>>,
@@ -132,7 +132,8 @@ pub fn touches<'m, K: 'm, V: 'm, S: PartialEq>(
     changed.filter_map(touch).collect()
 }
 
-/// One touch for each item, in order. Several steps of a log entry may have touched the same one.
+/// Merges the changes into one per item, sorted. Several steps of a log entry may change the same
+/// item.
 pub fn merged(touches: Vec<Touch>) -> Vec<Touch> {
     let mut items = BTreeMap::new();
     for Touch { kind, name, deed } in touches {

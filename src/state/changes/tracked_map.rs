@@ -1,7 +1,7 @@
-//! A map that remembers which of its keys a command changes, and what they had before.
+//! A map that records which keys a command changes, and their previous values.
 //!
-//! No command says what it touches, so none can forget to. To keep a copy of the whole map instead
-//! would make every change copy a part of it.
+//! Commands do not declare what they change, so none can forget to. Keeping a copy of the whole map
+//! instead would make every change copy part of it.
 
 use std::borrow::Borrow;
 use std::ops::Deref;
@@ -10,15 +10,15 @@ use imbl::OrdMap;
 
 use super::Differing;
 
-/// What keys had before a command, or `None` if they were not there.
+/// The values of the changed keys before a command, or `None` for keys that were absent.
 ///
-/// It is persistent, because a command may clone its collection for each key that it changes.
+/// A persistent map, because a command may clone its collection for each key that it changes.
 pub type Before<K, V> = OrdMap<K, Option<V>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TrackedMap<K: Ord, V> {
     map: OrdMap<K, V>,
-    /// `None` while nobody wants to know.
+    /// `None` while tracking is off.
     before: Option<Before<K, V>>,
 }
 
@@ -32,17 +32,17 @@ impl<K: Ord, V> Default for TrackedMap<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
-    /// Remembers changes from now on.
+    /// Starts tracking changes.
     pub fn track(&mut self) {
         self.before = Some(Before::new());
     }
 
-    /// The changes since [`TrackedMap::track`]. No more are remembered.
+    /// Stops tracking and returns the changes since [`TrackedMap::track`].
     pub fn tracked(&mut self) -> Before<K, V> {
         self.before.take().unwrap_or_default()
     }
 
-    /// These keys with their old and their new value.
+    /// The keys of `before` with their old and current values.
     pub fn since<'m>(
         &'m self,
         before: &'m Before<K, V>,
@@ -51,7 +51,7 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
         before.iter().map(with_new)
     }
 
-    /// The changes since [`TrackedMap::track`], while tracking goes on.
+    /// The changes since [`TrackedMap::track`], without stopping the tracking.
     pub fn changes(&self) -> impl Iterator<Item = Differing<'_, K, V>> {
         self.before.iter().flat_map(|before| self.since(before))
     }
@@ -85,14 +85,14 @@ impl<K: Ord + Clone, V: Clone> TrackedMap<K, V> {
         self.map.get_mut(key)
     }
 
-    /// The value of a key, which gets one if it has none.
+    /// The value of a key, inserted first if it is absent.
     pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
         self.remember(&key);
         self.map.entry(key).or_insert_with(new)
     }
 }
 
-/// For reading alone, so that no change is overlooked.
+/// There is no `DerefMut`, so that no change bypasses tracking.
 impl<K: Ord, V> Deref for TrackedMap<K, V> {
     type Target = OrdMap<K, V>;
 

@@ -1,4 +1,4 @@
-//! What the login of a device changes: when it was last here, and which token counts.
+//! Applies a device's login: updates its last login time and rotates its FAST tokens (XEP-0484).
 
 use std::sync::Arc;
 
@@ -17,25 +17,25 @@ pub struct DeviceLogin {
     pub software: Option<Arc<str>>,
     /// See [`Device::name`].
     pub name: Option<Arc<str>>,
-    /// The token that stood for the password.
+    /// The token that the client presented instead of a password.
     pub shown: Option<Shown>,
-    /// Another one for the next time.
+    /// The token issued for the next login.
     pub given: Option<Token>,
 }
 
-/// A token that a client has logged in with.
+/// A token that a client presented at login.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Shown {
     /// See [`Token::number`].
     pub number: u64,
     /// See [`Token::count`].
     pub count: Option<u32>,
-    /// Whether it ends now.
+    /// Whether the client asked to invalidate the token.
     pub is_last: bool,
 }
 
 impl Token {
-    /// Whether this token was shown, and not a copy of an earlier login.
+    /// Whether the client presented this token, and the login is not a replay.
     pub fn is_fresh(&self, shown: &Shown) -> bool {
         self.number == shown.number && (shown.count.is_none() || shown.count > self.count)
     }
@@ -82,7 +82,7 @@ impl Devices {
     }
 }
 
-/// Forgets the device that was away for longest, if there are too many.
+/// Evicts the least recently used device if the limit is reached.
 fn make_room(devices: &mut Vec<Device>) {
     let oldest = devices.iter().enumerate();
     let oldest = oldest.min_by_key(|(_, device)| device.last_login);
@@ -92,7 +92,7 @@ fn make_room(devices: &mut Vec<Device>) {
 }
 
 impl Device {
-    /// The client has used a token. If it is the new one, the one before it ends.
+    /// Records the use of a token. Using the new token invalidates the previous one.
     fn take(&mut self, shown: &Shown) {
         if shown.is_last {
             return self.forget_tokens();

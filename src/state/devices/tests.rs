@@ -16,7 +16,8 @@ fn token(number: u64) -> Token {
     }
 }
 
-/// A login of this device, by a token if there is a number, which gets another one.
+/// A login of device `id` that optionally presents a token and is optionally issued one, both given
+/// by number.
 fn login(id: Uuid, shown: Option<u64>, given: Option<u64>) -> DeviceLogin {
     DeviceLogin {
         id,
@@ -52,7 +53,7 @@ fn an_old_token_counts_until_the_new_one_is_used() {
     log_in(&mut world, login(PHONE, None, Some(1))).unwrap();
     log_in(&mut world, login(PHONE, Some(1), Some(2))).unwrap();
     assert_eq!(numbers(&world), [2, 1]);
-    // The answer with it got lost, so the client gets another one.
+    // The response with the new token was lost, so the client is issued another.
     log_in(&mut world, login(PHONE, Some(1), Some(3))).unwrap();
     assert_eq!(numbers(&world), [3, 1]);
     log_in(&mut world, login(PHONE, Some(3), None)).unwrap();

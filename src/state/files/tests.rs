@@ -9,7 +9,7 @@ const LIMITS: Limits = Limits {
     day: 60,
 };
 
-/// Uploads a file for a user at a time in seconds.
+/// Uploads a file for a user. `at` is in seconds.
 fn add(world: &mut World, owner: &str, id: u8, size: u64, at: i64) -> Result<(), Refusal> {
     let file = File {
         id: FileId([id; 16]),
@@ -68,7 +68,7 @@ fn a_person_has_a_limit_for_each_day_and_all_have_one_together() {
     let world = &mut World::with_users(&["ann", "bob"]);
     add(world, "ann", 1, 30, 0).unwrap();
     add(world, "ann", 2, 30, 1).unwrap();
-    // The first file is older than a day then, which makes room enough.
+    // The retry time is when enough earlier uploads are more than a day old.
     let full = |at: i64| {
         Err(Refusal::from(Fault::DayFull(
             Timestamp(at * 1000).later(DAY),

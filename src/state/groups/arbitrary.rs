@@ -22,7 +22,7 @@ fn jid() -> impl Strategy<Value = BareJid> {
 }
 
 fn sharing() -> impl Strategy<Value = Sharing> {
-    // Two groups can be called the same, and one like another.
+    // Two groups can share a display name, and a display name can equal another group's name.
     let title = prop::sample::select(vec!["Crew", "Friends", "Team"]).prop_map(Into::into);
     let groups = btree_set(name().prop_map(Into::into), 0..3);
     (option::of(title), any::<bool>(), groups).prop_map(

@@ -1,4 +1,4 @@
-//! How groups change, and who sees whom after that.
+//! Applies changes to groups and reports their effect on shared rosters.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -60,7 +60,8 @@ impl Groups {
         }
         let mut output = Output::default();
         for name in groups {
-            // COMPAT(openfire): a group that joining creates has an empty description, not none.
+            // COMPAT(openfire): a group created by joining it has an empty description instead of
+            // none.
             let absent = || {
                 (
                     Arc::from(name.as_str()),
@@ -110,7 +111,7 @@ impl Groups {
         Ok(output)
     }
 
-    /// Removes somebody from every group.
+    /// Removes a user from every group.
     pub(super) fn forget(&mut self, jid: &BareJid) -> Output {
         let groups = self.of(jid).cloned().collect();
         self.change(groups, |people| {
@@ -118,7 +119,7 @@ impl Groups {
         })
     }
 
-    /// Renames somebody in every group. If both names are in one, the higher role stays.
+    /// Renames a user in every group. If a group contains both names, the higher role is kept.
     pub(super) fn rename(&mut self, from: &BareJid, to: &BareJid) -> Output {
         let groups = self.of(from).cloned().collect();
         self.change(groups, |people| {
@@ -136,7 +137,7 @@ impl Groups {
         Ok((Arc::clone(found.0), Arc::clone(found.1)))
     }
 
-    /// Changes the people of some groups.
+    /// Edits the membership of several groups.
     fn change(&mut self, groups: Vec<Arc<str>>, how: impl Fn(&mut People)) -> Output {
         let mut output = Output::default();
         for name in groups {
@@ -150,8 +151,8 @@ impl Groups {
         output
     }
 
-    /// Renames or removes a group wherever others are shared with it. A later group of that name must
-    /// not see what it saw.
+    /// Renames or removes a group in the sharing settings of other groups, so that a later group
+    /// with the same name does not inherit its visibility.
     pub(super) fn replace_audience(&mut self, name: &Arc<str>, new_name: Option<&Arc<str>>) {
         let shown: Vec<Arc<str>> = self.index.shown_to(name).cloned().collect();
         for other in shown {
@@ -164,7 +165,7 @@ impl Groups {
         }
     }
 
-    /// Stores a group, and tells who sees whom from now on.
+    /// Stores a group and reports the changes in membership and roster visibility.
     pub(super) fn put(&mut self, name: &Arc<str>, group: Group) -> Output {
         let before = self.clone();
         let Moved { joined, left } = self.set(name, group);
@@ -183,7 +184,7 @@ impl Groups {
         output
     }
 
-    /// Stores a group with its index.
+    /// Stores a group and updates the index.
     pub(super) fn set(&mut self, name: &Arc<str>, group: Group) -> Moved {
         let nothing = Arc::new(Group::default());
         let old = self.by_name.get(name).unwrap_or(&nothing);
@@ -193,7 +194,7 @@ impl Groups {
     }
 }
 
-/// The group after a new definition.
+/// The result of applying a definition to a group.
 fn defined(name: &str, old: &Group, definition: Definition) -> Result<Group, Refusal> {
     let Definition {
         description,

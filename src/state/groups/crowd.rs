@@ -1,7 +1,7 @@
-//! The people of several lists, by JID and each once.
+//! A lazy merge of several sorted JID lists, without duplicates.
 //!
-//! Thousands of clients may go through a group of thousands at the same time. So nothing is copied
-//! for it: a crowd keeps the groups as they were, and the place at which it is.
+//! Thousands of clients may iterate over a group of thousands at the same time, so nothing is
+//! copied: the iterator shares the groups as they were and keeps a cursor into each.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::base::jid::BareJid;
 #[derive(Clone, Debug, Default)]
 pub struct Crowd(Vec<Line>);
 
-/// One of the lists, and who is next in it.
+/// One of the lists and its next JID.
 #[derive(Clone, Debug)]
 struct Line {
     people: People,
@@ -32,13 +32,13 @@ impl Crowd {
         self.with(People::Of(Arc::clone(group)))
     }
 
-    /// Adds people who are sorted by JID.
+    /// Adds a sorted list of JIDs.
     #[must_use]
     pub fn with_people(self, people: Arc<[BareJid]>) -> Self {
         self.with(People::These(people))
     }
 
-    /// Adds another crowd from its beginning.
+    /// Adds all lists of another iterator, each from its start.
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         let people = other.0.into_iter().map(|line| line.people);

@@ -1,5 +1,5 @@
-//! Groups of the company's directory: who is in them is decided there. Who sees them in contact lists
-//! is decided here.
+//! Groups synced from the LDAP directory. The directory determines their membership, while their
+//! sharing settings are local.
 
 use std::sync::Arc;
 
@@ -12,12 +12,12 @@ use crate::base::jid::BareJid;
 use crate::state::users::EntryId;
 use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
 
-/// Where a group comes from.
+/// The directory entry that a group is synced from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The distinguished name.
     pub dn: Box<str>,
-    /// Since when the directory lacks it.
+    /// When the group was first found missing from the directory.
     pub gone: Option<Timestamp>,
     /// `None` if the directory provides no id, or the group has not been synced since format 3.
     #[serde(with = "Since::<3>")]
@@ -36,7 +36,7 @@ impl Entry {
     }
 }
 
-/// A directory group has a new name.
+/// The rename of a directory group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupRename {
     pub id: EntryId,
@@ -44,7 +44,7 @@ pub struct GroupRename {
     pub to: Arc<str>,
 }
 
-/// What is new of a group in the directory.
+/// The changes to one group found by a directory sync.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Renewed {
     pub name: Arc<str>,
@@ -93,7 +93,8 @@ impl Groups {
         output
     }
 
-    /// Renames a group. Nobody joins or leaves it, so nobody loses a room or a right on the way.
+    /// Renames a group. Its membership is unchanged, so no user loses a room affiliation or a
+    /// permission in between.
     pub(super) fn rename_entry(&mut self, rename: GroupRename) -> Result<Output, Refusal> {
         let GroupRename { id, from, to } = rename;
         let is_bound =
@@ -119,7 +120,7 @@ impl Groups {
         Ok(output)
     }
 
-    /// The directory lacks these groups. They are empty from now on, and keep what was set here.
+    /// Empties groups that are missing from the directory. Their local settings are kept.
     pub(super) fn miss(&mut self, cx: &Context, names: &[Arc<str>]) -> Output {
         let mut output = Output::default();
         let mut count = 0;

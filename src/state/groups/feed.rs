@@ -10,13 +10,14 @@ use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::changes::AffectedRosters;
 use crate::state::{Effect, Output};
 
-/// The most groups and members that one search visits. Beyond that, all rosters count as affected.
+/// The maximum number of groups and members that one search visits. Beyond that, all rosters count
+/// as affected.
 const VISITS_MAX: usize = 4096;
 
-/// The search cannot name the rosters.
+/// Too many rosters are affected to list them.
 struct TooMany;
 
-/// Collects the people whose rosters may have changed.
+/// Collects the users whose rosters may have changed.
 #[derive(Default)]
 struct Search<'g> {
     people: Vec<&'g BareJid>,
@@ -24,7 +25,7 @@ struct Search<'g> {
 }
 
 impl<'g> Search<'g> {
-    /// Runs a search, and keeps the users of this server.
+    /// Runs a search and keeps only local users.
     fn run(domain: &Domain, find: impl FnOnce(&mut Self) -> Result<(), TooMany>) -> Option<Effect> {
         let mut search = Self::default();
         let affected = match find(&mut search) {
@@ -51,7 +52,8 @@ impl<'g> Search<'g> {
         Ok(())
     }
 
-    /// Adds those who see the members of a group, if it is shared. `find` looks up other groups.
+    /// Adds the users who see the members of a group, if it is shared. `find` looks up other
+    /// groups.
     fn add_viewers(
         &mut self,
         group: &'g Group,
@@ -74,7 +76,7 @@ impl<'g> Search<'g> {
     }
 }
 
-/// Those who have joined or left a group.
+/// The users who joined or left a group.
 fn moved<'g>(old: Option<&'g Arc<Group>>, new: Option<&'g Arc<Group>>) -> Vec<&'g BareJid> {
     let (Some(old), Some(new)) = (old, new) else {
         let existing = old.or(new).into_iter();
@@ -116,7 +118,7 @@ impl Groups {
                 if is_viewer && !moved.is_empty() {
                     search.visit(moved.len())?;
                     search.people.extend(moved);
-                    // Their subscriptions to those who have moved change.
+                    // Their subscriptions to the users who joined or left change.
                     for (_, shown) in self.shown_to(name) {
                         search.add_members(shown)?;
                     }

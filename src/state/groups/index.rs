@@ -1,4 +1,4 @@
-//! What is looked up about groups all the time. It follows from the groups, and is not stored.
+//! Secondary indexes for frequent group lookups. They are derived from the groups and not stored.
 
 use std::sync::Arc;
 
@@ -11,17 +11,17 @@ use crate::state::multimap::MultiMap;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Index {
-    /// The groups in which somebody is.
+    /// The groups that contain each JID.
     by_member: MultiMap<BareJid, Arc<str>>,
-    /// The groups that the people of a group may see, once they are shared.
+    /// For each group, the groups that its members see while those are shared.
     shown_to: MultiMap<Arc<str>, Arc<str>>,
-    /// The groups that everybody may see, once they are shared.
+    /// The groups that all users see while they are shared.
     public: OrdSet<Arc<str>>,
-    /// The groups with a display name.
+    /// Groups by display name.
     by_title: MultiMap<Arc<str>, Arc<str>>,
 }
 
-/// Who has come to a group and who has gone, each by JID.
+/// The users who joined and left a group, each sorted by JID.
 #[derive(Debug, Default)]
 pub(super) struct Moved {
     pub(super) joined: Vec<BareJid>,
@@ -51,7 +51,7 @@ impl Index {
         self.by_title.get(title)
     }
 
-    /// Follows a group from its old version to the new one.
+    /// Updates the indexes for a group that changes from `old` to `new`.
     pub(super) fn follow(&mut self, name: &Arc<str>, old: &Group, new: &Group) -> Moved {
         let mut moved = Moved::default();
         for difference in old.people.diff(&new.people) {

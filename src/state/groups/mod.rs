@@ -1,7 +1,7 @@
-//! Groups of users, each user as a member or an admin.
+//! User groups, in which each user is a member or an admin.
 //!
-//! Room affiliations can be given to a whole group. The people of a shared group are also in each
-//! other's contact lists, and in those of others if the group says so.
+//! Room affiliations can be granted to a whole group. The users of a shared group appear in each
+//! other's rosters, and in other rosters if the group's [`Sharing`] says so.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -35,12 +35,12 @@ use index::Index;
 pub use regrouping::{Difference, Reach, Regrouping};
 pub use sharing::{Sharing, Ties, Viewer};
 
-/// How many people and groups the audit log names.
+/// The maximum number of users or groups listed in one audit log value.
 const SHOWN_MAX: usize = 20;
-/// How many people can be in a group.
+/// The maximum number of users in a group, including admins.
 pub const PEOPLE_MAX: usize = 100_000;
 
-/// Who is given both roles is an admin.
+/// A user's role in a group. A user who is given both roles is an admin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Role {
     Member,
@@ -50,11 +50,11 @@ pub enum Role {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Group {
     pub description: Option<Box<str>>,
-    /// Whether its people are in contact lists, at least in each other's.
+    /// Whether its users appear in rosters, at least in each other's.
     pub shared: bool,
-    /// What is true while it is shared.
+    /// Only applies while the group is shared.
     pub sharing: Sharing,
-    /// Where it comes from, if that is the company's directory.
+    /// The group's LDAP directory entry, or `None` for a local group.
     pub entry: Option<Entry>,
     /// Any JIDs; they need not be users of this server.
     people: OrdMap<BareJid, Role>,
@@ -84,22 +84,22 @@ impl Group {
         self.people.get(jid).copied()
     }
 
-    /// Everybody in the group, by JID.
+    /// All members and admins, sorted by JID.
     pub fn people(&self) -> impl Iterator<Item = &BareJid> {
         self.people.keys()
     }
 
-    /// The same with their roles.
+    /// All members and admins with their roles, sorted by JID.
     pub fn roles(&self) -> impl Iterator<Item = (&BareJid, Role)> {
         self.people.iter().map(|(jid, role)| (jid, *role))
     }
 
-    /// How many people are in the group.
+    /// The number of members and admins.
     pub fn len(&self) -> usize {
         self.people.len()
     }
 
-    /// Everybody with this role, by JID.
+    /// The users with this role, sorted by JID.
     pub fn with(&self, role: Role) -> impl Iterator<Item = &BareJid> {
         let has_role = move |(_, has): &(&BareJid, &Role)| **has == role;
         self.people.iter().filter(has_role).map(|(jid, _)| jid)
@@ -112,11 +112,11 @@ pub struct Definition {
     pub description: Option<Box<str>>,
     /// See [`Group::shared`].
     pub shared: bool,
-    /// `None` keeps the admins that there are.
+    /// `None` keeps the current admins.
     pub admins: Option<Vec<BareJid>>,
-    /// `None` keeps the members that there are.
+    /// `None` keeps the current members.
     pub members: Option<Vec<BareJid>>,
-    /// See [`Group::sharing`]. `None` keeps what there is.
+    /// See [`Group::sharing`]. `None` keeps the current settings.
     #[serde(with = "Since::<2>")]
     pub sharing: Option<Sharing>,
 }
@@ -124,7 +124,7 @@ pub struct Definition {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     Create {
-        /// Any text. Letter case matters.
+        /// Any string. Case-sensitive.
         name: String,
         definition: Definition,
     },
@@ -133,13 +133,12 @@ pub enum Command {
         definition: Definition,
     },
     Delete(String),
-    /// Makes somebody a member of groups, and creates those that are missing. An admin stays an
-    /// admin.
+    /// Adds a user to groups as a member, creating those that are missing. An admin stays an admin.
     Join {
         jid: BareJid,
         groups: Vec<String>,
     },
-    /// Removes somebody from groups, which must exist.
+    /// Removes a user from groups, which must exist.
     Leave {
         jid: BareJid,
         groups: Vec<String>,
@@ -149,10 +148,11 @@ pub enum Command {
         jid: BareJid,
         groups: Vec<String>,
     },
-    /// Takes over what is new in groups of the company's directory.
+    /// Applies changes to groups from a directory sync.
     #[serde(serialize_with = "Since::<2>::variant")]
     Renew(Vec<Renewed>),
-    /// The directory lacks these groups. The answer is how many of them are empty since.
+    /// Empties groups that are missing from the directory. Replies with the number of newly missing
+    /// groups.
     #[serde(serialize_with = "Since::<2>::variant")]
     Miss(Vec<Arc<str>>),
     /// Renames the group that is bound to a directory entry, with everything that refers to it.
@@ -190,13 +190,13 @@ impl Groups {
         self.by_name.iter()
     }
 
-    /// The groups after `name`, in order.
+    /// The groups after `name`, sorted by name.
     pub fn after(&self, name: Option<&Arc<str>>) -> impl Iterator<Item = (&Arc<str>, &Arc<Group>)> {
         let from = name.map_or(Bound::Unbounded, Bound::Excluded);
         self.by_name.range::<_, Arc<str>>((from, Bound::Unbounded))
     }
 
-    /// The groups whose names begin with `prefix`, after the name `after`.
+    /// The groups whose names start with `prefix` and sort after `after`.
     pub fn beginning<'s>(
         &'s self,
         prefix: &'s str,
@@ -205,13 +205,13 @@ impl Groups {
         beginning(&self.by_name, prefix, after)
     }
 
-    /// The names of the groups in which somebody is, in order.
+    /// The sorted names of the groups that contain `jid`.
     pub fn of<'a>(&'a self, jid: &'a BareJid) -> impl Iterator<Item = &'a Arc<str>> + 'a {
         self.index.of(jid)
     }
 }
 
-/// A group as snapshots have it.
+/// A group's snapshot record.
 #[derive(Serialize, Deserialize)]
 struct Record<People> {
     name: Arc<str>,

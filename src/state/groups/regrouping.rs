@@ -1,7 +1,7 @@
-//! What a change of a group means for those who are in contact lists because of shared groups.
+//! The effect of a group change on the roster entries that come from shared groups.
 //!
-//! A change can be about millions of pairs of people. So they are not listed: who wants to tell a
-//! client what is new for it compares the groups before and after.
+//! One change can affect millions of pairs of users, so the pairs are not listed. Instead, the code
+//! that notifies a client compares the groups before and after the change.
 
 use std::sync::Arc;
 
@@ -14,34 +14,34 @@ pub struct Regrouping {
     after: Groups,
     /// The group that has changed.
     name: Arc<str>,
-    /// Who has joined or left it, by JID.
+    /// The users who joined or left it, sorted by JID.
     moved: Arc<[BareJid]>,
-    /// Whether others see it from now on, or no longer, or under another name.
+    /// Whether its visibility or display name changed.
     is_shown_anew: bool,
 }
 
-/// About whom a client may have to be told something.
+/// The contacts about which a client may need a notification.
 #[derive(Clone, Debug)]
 pub enum Reach {
-    /// Only about these people.
+    /// Only these users.
     Few(Arc<[BareJid]>),
-    /// About everybody in the contact list, and these people who were there before.
+    /// Every contact in the roster, plus these users, who were in it before.
     Contacts(Crowd),
 }
 
-/// What is new between the owner of a contact list and somebody else.
+/// How the relation between a roster's owner and a contact changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Difference {
-    /// The contact list says something else.
+    /// The roster item changed.
     pub is_listed_anew: bool,
-    /// A group had the other one in the list.
+    /// A shared group put the contact in the roster before the change.
     pub was_listed: bool,
-    /// The owner sees the other one from now on, or no longer.
+    /// The contact became visible or invisible to the owner.
     pub is_sight: bool,
 }
 
 impl Regrouping {
-    /// What the change of a group means; `None` if that is nothing for anybody.
+    /// Describes the change of a group, or returns `None` if it affects no roster.
     pub(super) fn new(
         before: Groups,
         after: &Groups,
@@ -63,7 +63,7 @@ impl Regrouping {
         })
     }
 
-    /// About whom a user may have to be told something, if about anybody.
+    /// The contacts about which `user` may need a notification, if any.
     pub fn reach(&self, user: &BareJid) -> Option<Reach> {
         let has_moved = self.moved.binary_search(user).is_ok();
         if !has_moved && !self.is_near(user) {
@@ -79,7 +79,7 @@ impl Regrouping {
         Some(Reach::Contacts(before))
     }
 
-    /// Whether a user sees the people of the group, or they see him.
+    /// Whether `user` sees the group's members, or they see `user`.
     fn is_near(&self, user: &BareJid) -> bool {
         let sees = |groups: &Groups| {
             let group = groups.get(&self.name);
@@ -92,7 +92,7 @@ impl Regrouping {
         sees(&self.before) || sees(&self.after) || is_seen()
     }
 
-    /// What is new between the owner of a contact list and somebody else.
+    /// How the relation between a roster's owner and `other` changed.
     pub fn difference(&self, owner: &BareJid, other: Viewer<'_>) -> Difference {
         let [(old, was_seen), (new, is_seen)] = [&self.before, &self.after].map(|groups| {
             let through = groups.through(Viewer::user(owner), other.jid);
@@ -116,14 +116,15 @@ mod tests {
     use crate::state::groups::sharing::tests::{people, viewer};
     use crate::state::tests::World;
 
-    /// Whether a user is told about somebody who may be in his list for other reasons, too.
+    /// Whether `user` is notified about `other`, who may also be in the roster for other reasons.
     fn is_told(regrouping: &Regrouping, user: &BareJid, other: &BareJid) -> bool {
         let is_new = regrouping.difference(user, viewer(other)).is_listed_anew;
         is_new
             && match regrouping.reach(user) {
                 None => false,
                 Some(Reach::Few(people)) => people.contains(other),
-                // Those whom he sees now are in the list, as are those whom he has put there.
+                // The roster already covers the currently visible contacts and those that the user
+                // added.
                 Some(Reach::Contacts(mut before)) => {
                     let has_seen = regrouping.before.sees(Viewer::user(user), other);
                     !has_seen || before.any(|jid| jid == *other)
@@ -132,8 +133,8 @@ mod tests {
     }
 
     proptest! {
-        /// What is true between two people, and what the list of one says about the other, changes only
-        /// with an event that reaches them.
+        /// Every change to the relation between two users, or to the roster item that one has for
+        /// the other, comes with an event that reaches the roster's owner.
         #[test]
         fn everybody_is_told_what_is_new_for_him(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
             let mut world = World::default();
@@ -151,7 +152,7 @@ mod tests {
                         };
                         let is_new = relation(&before) != relation(&world.state.groups);
                         let is_told = regroupings.iter().any(|one| is_told(one, user, other));
-                        prop_assert!(is_told || !is_new, "{} is not told about {}", user, other);
+                        prop_assert!(is_told || !is_new, "{} is not notified about {}", user, other);
                     }
                 }
             }

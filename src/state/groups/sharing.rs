@@ -1,4 +1,4 @@
-//! Who has the people of a shared group as contacts, and under which name.
+//! Shared groups: whose rosters list a group's members, and under which name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,15 +9,15 @@ use serde::{Deserialize, Serialize};
 use super::{Group, Groups, SHOWN_MAX};
 use crate::base::jid::BareJid;
 
-/// Who sees the people of a shared group, beside these people themselves, and what the group is
-/// called in contact lists.
+/// Who sees the members of a shared group besides the members themselves, and the group's name in
+/// rosters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sharing {
-    /// `None` stands for the name of the group.
+    /// The name in rosters. Defaults to the name of the group.
     pub display_name: Option<Arc<str>>,
-    /// Every account of this server sees them.
+    /// Whether every user of this server sees the members.
     pub with_everybody: bool,
-    /// The people of these groups see them. Such a group need not be shared itself.
+    /// Groups whose members also see the members of this one. They need not be shared themselves.
     pub with_groups: BTreeSet<Arc<str>>,
 }
 
@@ -35,11 +35,11 @@ impl Sharing {
     }
 }
 
-/// Somebody who may see the people of shared groups.
+/// An entity that may see the members of shared groups.
 #[derive(Clone, Copy, Debug)]
 pub struct Viewer<'v> {
     pub jid: &'v BareJid,
-    /// Whether it has an account here. Nobody else belongs to "everybody".
+    /// Whether it is a local account. Only those count as "everybody".
     pub is_user: bool,
 }
 
@@ -50,24 +50,24 @@ impl<'v> Viewer<'v> {
     }
 }
 
-/// How shared groups connect a user of this server with somebody.
+/// How shared groups connect a local user with a contact.
 #[derive(Clone, Debug, Default)]
 pub struct Ties {
-    /// What the groups are called through which the user sees the other one.
+    /// The display names of the groups through which the user sees the contact.
     pub through: Vec<Arc<str>>,
-    /// Whether the other one sees the user.
+    /// Whether the contact sees the user.
     pub is_seen: bool,
 }
 
 impl Group {
-    /// What the group of this name is called in contact lists.
+    /// The name in rosters of this group, whose own name is `name`.
     pub fn title<'g>(&'g self, name: &'g Arc<str>) -> &'g Arc<str> {
         self.sharing.display_name.as_ref().unwrap_or(name)
     }
 }
 
 impl Groups {
-    /// The shared groups in which somebody is.
+    /// The shared groups that contain `jid`.
     pub fn shared_of<'a>(
         &'a self,
         jid: &'a BareJid,
@@ -75,7 +75,7 @@ impl Groups {
         self.shared(self.of(jid))
     }
 
-    /// The shared groups whose people somebody sees, by name.
+    /// The shared groups whose members `viewer` sees, sorted by name.
     pub fn seen_by<'a>(&'a self, viewer: Viewer<'a>) -> Vec<(&'a Arc<str>, &'a Arc<Group>)> {
         let own = || self.of(viewer.jid);
         let shown = own().flat_map(|name| self.index.shown_to(name));
@@ -92,7 +92,7 @@ impl Groups {
         viewer.jid != user && groups.any(|(_, group)| self.is_shown(group, viewer))
     }
 
-    /// What the groups are called through which `viewer` sees `user`, each name once.
+    /// The distinct display names of the groups through which `viewer` sees `user`.
     pub fn through(&self, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
         let mut titles: Vec<Arc<str>> = Vec::new();
         if viewer.jid == user {
@@ -118,7 +118,7 @@ impl Groups {
         }
     }
 
-    /// Whether contact lists have a shared group of this name.
+    /// Whether a shared group appears in rosters under this name.
     pub fn has_title(&self, title: &str) -> bool {
         let is_named = |group: &Arc<Group>| group.shared && group.sharing.display_name.is_none();
         let title = Arc::<str>::from(title);
@@ -126,7 +126,7 @@ impl Groups {
         self.get(&title).is_some_and(is_named) || titled.next().is_some()
     }
 
-    /// The shared groups that the people of a group see because they are in it, beside this group
+    /// The shared groups that are shared with the members of group `name`, apart from that group
     /// itself.
     pub(super) fn shown_to<'a>(
         &'a self,
@@ -135,7 +135,7 @@ impl Groups {
         self.shared(self.index.shown_to(name))
     }
 
-    /// Whether `viewer` sees the people of a group.
+    /// Whether `viewer` sees the members of a group.
     pub(super) fn is_shown(&self, group: &Group, viewer: Viewer<'_>) -> bool {
         let named = &group.sharing.with_groups;
         let is_named = || !named.is_empty() && self.of(viewer.jid).any(|own| named.contains(own));
@@ -179,7 +179,7 @@ pub(super) mod tests {
         Viewer { jid, is_user }
     }
 
-    /// Who sees whom, from the definitions alone.
+    /// A reference implementation of [`Groups::through`] that uses no index.
     fn expected(groups: &Groups, viewer: Viewer<'_>, user: &BareJid) -> Vec<Arc<str>> {
         let is_in = |group: &Arc<Group>| group.role(viewer.jid).is_some();
         let is_shown = |group: &Group| {

@@ -38,7 +38,7 @@ fn definition(shared: bool, admins: &[&str], members: &[&str]) -> Definition {
     }
 }
 
-/// Groups with one of them.
+/// A collection with the single group `Crew`.
 fn with(definition: Definition) -> Groups {
     let mut groups = Groups::default();
     groups.create("Crew", definition).unwrap();

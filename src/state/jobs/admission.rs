@@ -1,23 +1,23 @@
-//! Decides whether a new job may begin, and which finished jobs make room for it.
+//! Decides whether a new job is admitted, and which finished jobs are evicted for it.
 //!
-//! From format 3 on, API keys and assistants cannot use up the capacity of administrators, and a
-//! caller who submits many jobs displaces its own results first.
+//! From format 3 on, API keys and delegated administrators cannot use up the capacity of
+//! administrators, and a caller who submits many jobs displaces their own results first.
 
 use std::collections::BTreeMap;
 
 use super::{Job, Jobs};
 use crate::state::{Authority, Refusal};
 
-/// Active jobs of one API key or assistant, and of all administrators together. Before format 3, of
-/// all callers together.
+/// The limit on active jobs of one API key or delegated administrator, and of all administrators
+/// together. Before format 3, it applied to all callers together.
 const ACTIVE_MAX: usize = 4;
-/// Active jobs of all API keys and assistants together.
+/// The limit on active jobs of all API keys and delegated administrators together.
 const DELEGATED_ACTIVE_MAX: usize = 16;
-/// Jobs that are kept, active or finished.
+/// The limit on stored jobs, active or finished.
 const KEPT_MAX: usize = 100;
 /// The size of all kept failures above which finished jobs are evicted.
 const KEPT_FAILURE_BYTES_MAX: usize = 16 << 20;
-/// Bytes of waiting lines in all jobs together.
+/// The limit on the bytes of pending lines in all jobs together.
 const WAITING_MAX: usize = 512 << 20;
 /// The part of [`WAITING_MAX`] that only administrators can use.
 const WAITING_RESERVED: usize = 192 << 20;
@@ -51,7 +51,7 @@ impl Jobs {
         Ok(())
     }
 
-    /// How many bytes of lines may be waiting after a write to this job.
+    /// The maximum bytes of pending lines after a write to this job.
     pub(super) fn waiting_max(&self, format: u8, job: u64) -> usize {
         let is_delegated = self
             .get(job)
@@ -67,7 +67,7 @@ impl Jobs {
         all.filter(|(_, job)| job.is_over())
     }
 
-    /// The oldest finished job of the caller whose finished jobs weigh most.
+    /// The oldest finished job of the caller whose finished jobs have the highest total weight.
     fn eviction_candidate(&self, weight: impl Fn(u64) -> usize) -> Option<u64> {
         let mut callers: BTreeMap<&str, (usize, u64)> = BTreeMap::new();
         for (number, job) in self.finished().filter(|(number, _)| weight(*number) > 0) {

@@ -1,32 +1,32 @@
-//! The lines that one log entry carries out.
+//! The lines of a job that one log entry executes.
 
 use std::collections::VecDeque;
 
 use super::{Failure, Job, Line, Piece, Request};
 use crate::state::{Authority, Outcome, Refusal, encoding};
 
-/// What became of the lines of a batch.
+/// The results of a batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Progress {
     pub job: u64,
     pub done: u64,
-    /// By the numbers of the lines.
+    /// By line number.
     pub failures: Vec<(u64, Failure)>,
-    /// Whether the lines that are left must not be carried out.
+    /// Whether the remaining lines must not be executed.
     pub is_stopped: bool,
     /// The lines that did not fit into the entry. The next one executes them.
     pub rest: Option<Piece>,
 }
 
-/// Lines on their way through a transaction, one after another.
+/// Feeds the requests of its lines to a transaction, one at a time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Batch {
     pub authority: Authority,
     stops_at_failure: bool,
     lines: VecDeque<Line>,
-    /// The line that is being carried out.
+    /// The line that is being executed.
     line: Option<u64>,
-    /// What is left of it.
+    /// The remaining requests of that line.
     requests: VecDeque<Request>,
     progress: Progress,
 }
@@ -72,7 +72,7 @@ impl Batch {
         let Some(line) = self.line else {
             return;
         };
-        // Nothing that follows could be done.
+        // The submitter has lost their authority, so all remaining lines would fail too.
         let has_ended = matches!(
             failure,
             Failure::Refused(Refusal::KeyRevoked | Refusal::NoAssistant)

@@ -1,4 +1,4 @@
-//! A job, and what it consists of.
+//! A job, its lines and their failures.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::base::clock::Timestamp;
 use crate::state::audit::NewEntry;
 use crate::state::{Authority, Command, Effect, Precondition, Refusal};
 
-/// A command of a job, with all that a proposal has of its own.
+/// One command of a job, with the audit entry and precondition that its own proposal would have.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Request {
     pub command: Command,
@@ -15,16 +15,16 @@ pub struct Request {
     pub precondition: Option<Box<Precondition>>,
 }
 
-/// A line as the node has understood it that took it.
+/// A line of a job, as parsed by the node that received it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Line {
-    /// In what was handed in, from 1.
+    /// The line number in the submitted input, starting at 1.
     pub number: u64,
-    /// The first that is refused ends the line.
+    /// The first refused request ends the line.
     pub requests: Result<Vec<Request>, Flaw>,
 }
 
-/// Why a line can never be carried out, in the words of the API.
+/// The API error for a line that can never be executed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Flaw {
     pub status: u16,
@@ -33,14 +33,15 @@ pub struct Flaw {
     pub resource: Option<String>,
 }
 
-/// A refusal that a simulation of the job has predicted for a line, and how the line's endpoint words it.
+/// A refusal that a dry run of the job predicted for a line, and the error that the line's endpoint
+/// returns for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExpectedError {
     pub refusal: Refusal,
     pub error: Flaw,
 }
 
-/// Why a line was not carried out.
+/// Why a line failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {
     Wrong(Flaw),
@@ -49,11 +50,11 @@ pub enum Failure {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
-    /// Its lines are coming.
+    /// Its lines are being uploaded.
     Arrives,
     Runs,
     Done,
-    /// By a failure, or by somebody. What is left is not carried out.
+    /// Stopped by a failure or on request. The remaining lines are not executed.
     Stopped,
 }
 
@@ -64,11 +65,11 @@ pub struct Job {
     pub stops_at_failure: bool,
     pub phase: Phase,
     pub begun: Timestamp,
-    /// When something of it was done last.
+    /// When the job last changed.
     pub changed: Timestamp,
-    /// How many lines there are.
+    /// The number of lines.
     pub total: u64,
-    /// How many were carried out, or failed.
+    /// The number of processed lines, including failed ones.
     pub done: u64,
     pub failed: u64,
 }
@@ -88,7 +89,8 @@ impl Job {
         }
     }
 
-    /// The job after its key or account has been deleted or renamed. `None` if `effect` is about another.
+    /// The job after its API key or account was deleted or renamed. `None` if `effect` does not
+    /// concern its owner.
     pub(super) fn with_owner_after(&self, effect: &Effect) -> Option<Self> {
         // No key or account can have a name with a space.
         let deleted = |name: &str| format!("{name} (deleted)");

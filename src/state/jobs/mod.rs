@@ -1,8 +1,8 @@
-//! Jobs: many requests that a client hands in at once, and that are carried out one after another.
+//! Bulk jobs: many requests that a client submits at once and that are executed in order.
 //!
-//! The state has all of them before the first one begins. Then an entry carries out the next piece,
-//! and the same entry notes what became of it. So nothing is done twice, whatever dies meanwhile, and
-//! a new leader needs to know nothing but that there is more to do.
+//! All lines are replicated before the first one is executed. Each log entry then executes the next
+//! chunk and records its results atomically. So no line is executed twice after a crash, and a new
+//! leader only needs to know that the job is unfinished.
 
 mod admission;
 mod batch;
@@ -25,35 +25,36 @@ pub use batch::{Batch, Progress};
 use by_line::ByLine;
 pub use job::{ExpectedError, Failure, Flaw, Job, Line, Phase, Request};
 
-/// The most lines in a job.
+/// The maximum number of lines in a job.
 const LINES_MAX: u64 = 1_000_000;
-/// For how many lines of a job it is known why they failed. Others are only counted.
+/// The maximum number of failures per job that are stored with their reason. Further ones are only
+/// counted.
 const FAILURES_MAX: u64 = 10_000;
-/// From format 3 on, the most bytes of failures, and of expected errors, that one job keeps.
+/// From format 3 on, the maximum bytes of failures, and of expected errors, that one job keeps.
 const FAILURE_BYTES_MAX: usize = 2 << 20;
 
-/// Lines that are carried out in one entry.
+/// Lines that are executed in one log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Piece {
     pub count: u64,
-    /// A list of [`Line`]s, encoded.
+    /// An encoded list of [`Line`]s.
     pub lines: Bytes,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beginning {
-    /// Who hands it in, as the audit log names him.
+    /// The submitter's name, as it appears in the audit log.
     pub by: String,
-    /// On whose behalf the lines are carried out.
+    /// The authority with which the lines are executed.
     pub authority: Authority,
-    /// Whether the first failure ends it.
+    /// Whether the first failure stops the job.
     pub stops_at_failure: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addition {
     pub job: u64,
-    /// How many lines the job had before.
+    /// The number of lines that the job must already have.
     pub before: u64,
     pub pieces: Vec<Piece>,
 }
@@ -67,21 +68,21 @@ pub struct ExpectedErrors {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// The answer is the number of the job ([`Reply::Number`]).
+    /// Creates a job. Replies with its number ([`Reply::Number`]).
     #[serde(serialize_with = "Since::<2>::variant")]
     Begin(Beginning),
     #[serde(serialize_with = "Since::<2>::variant")]
     Add(Addition),
-    /// All lines are there: carry them out.
+    /// Marks the upload as complete, so that execution can start.
     #[serde(serialize_with = "Since::<2>::variant")]
     Start(u64),
-    /// Carries out the next piece of a job. The leader repeats it until there is none.
+    /// Executes the next chunk of a job. The leader repeats this until none is left.
     #[serde(serialize_with = "Since::<2>::variant")]
     GoOn(u64),
-    /// Nothing more of it is carried out.
+    /// Stops a job and discards its remaining lines.
     #[serde(serialize_with = "Since::<2>::variant")]
     Stop(u64),
-    /// Forgets a job that is over, with its results.
+    /// Deletes a finished job and its results.
     #[serde(serialize_with = "Since::<2>::variant")]
     Forget(u64),
     /// Stores the errors to report for lines that are expected to be refused.
@@ -92,12 +93,12 @@ pub enum Command {
 #[derive(Clone, Debug, Default)]
 pub struct Jobs {
     by_number: OrdMap<u64, Arc<Job>>,
-    /// By the number of the job, and of the lines before.
+    /// The chunks not yet executed, by job number and line offset.
     waiting: OrdMap<(u64, u64), Piece>,
     failures: ByLine<Failure>,
-    /// Only for jobs that are not over.
+    /// Only for unfinished jobs.
     expected: ByLine<ExpectedError>,
-    /// How many bytes are waiting.
+    /// The total size of the pending chunks.
     size: usize,
 }
 
@@ -115,17 +116,17 @@ impl Jobs {
         self.by_number.get(&number)
     }
 
-    /// All jobs, the oldest first.
+    /// All jobs, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = (u64, &Arc<Job>)> {
         self.by_number.iter().map(|(number, job)| (*number, job))
     }
 
-    /// Why lines of a job failed, by their numbers.
+    /// The failures of a job, by line number.
     pub fn failures(&self, job: u64) -> impl Iterator<Item = (u64, &Arc<Failure>)> {
         self.failures.of(job)
     }
 
-    /// The pieces of a job that have not been executed, in order.
+    /// The chunks of a job that have not been executed, in order.
     pub fn waiting(&self, job: u64) -> impl Iterator<Item = &Piece> {
         let all = self.waiting.range((job, 0)..=(job, u64::MAX));
         all.map(|(_, piece)| piece)
@@ -168,7 +169,6 @@ impl Jobs {
         })
     }
 
-    /// The job, to change it.
     fn of(&mut self, number: u64) -> Result<&mut Job, Refusal> {
         let job = self.by_number.get_mut(&number).map(Arc::make_mut);
         job.ok_or(Refusal::JobNotFound(number))
@@ -217,7 +217,7 @@ impl Jobs {
         };
         self.waiting.remove(&place);
         self.size = self.size.saturating_sub(piece.lines.len());
-        // The state has taken only what can be read.
+        // The state only accepts chunks that can be decoded.
         let lines: Vec<Line> = encoding::decode(&piece.lines).unwrap_or_default();
         Ok(Output {
             batch: Some(Box::new(Batch::new(number, &job, lines))),
@@ -230,7 +230,7 @@ impl Jobs {
         all.next().map(|(place, piece)| (*place, piece.clone()))
     }
 
-    /// Notes what became of a piece.
+    /// Records the results of a chunk.
     fn note(&mut self, cx: &Context, progress: Progress) {
         let Progress {
             job: number,
@@ -240,7 +240,7 @@ impl Jobs {
             rest,
         } = progress;
         if let Some(rest) = rest {
-            // Before all other pieces: the first one, which had this key, has been executed.
+            // Sorts before all other chunks: the first one, which had this key, has been executed.
             self.size += rest.lines.len();
             self.waiting.insert((number, 0), rest);
         }

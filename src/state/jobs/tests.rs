@@ -6,7 +6,7 @@ use crate::state::keys::Command as Key;
 use crate::state::rights::Rights;
 use crate::state::tests::{World, arbitrary};
 
-/// Lines that create these users, in pieces of two.
+/// Lines that create these users, in chunks of two.
 fn pieces(names: &[&str]) -> Vec<Piece> {
     let line = |(number, name): (u64, &&str)| Line {
         number,

@@ -16,7 +16,7 @@ fn begin(world: &mut World, token: u8, username: &str) -> Result<(), Refusal> {
     world.apply(begin).outcome.map(drop)
 }
 
-/// The tokens of all logins, whatever the time is.
+/// The tokens of all logins, including expired ones.
 fn tokens(world: &World) -> Vec<u8> {
     world.state.logins.by_token.keys().map(|t| t[0]).collect()
 }

@@ -1,4 +1,4 @@
-//! Random messages. They use few names and numbers, so that they meet.
+//! Random messages. They use few names and numbers, so that commands interact.
 
 use proptest::collection::vec;
 use proptest::option;
@@ -9,7 +9,7 @@ use crate::state::rooms::arbitrary::address;
 use crate::state::sessions::arbitrary::jid;
 
 impl Messages {
-    /// An archive that began when clients knew messages by their numbers.
+    /// An archive from the time when clients identified messages by their numbers.
     pub fn with_numbers_up_to(newest: u64) -> Self {
         Self {
             shown: Some(newest),

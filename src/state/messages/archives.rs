@@ -1,8 +1,7 @@
-//! Who finds which message in the archive.
+//! The index keys by which users find their messages in the archive (MAM).
 //!
-//! Every user with messages has a number, by which the index on disk knows the archive. So an
-//! archive survives a new name, and a new account does not see the messages of a deleted one of the
-//! same name.
+//! The on-disk index identifies each user's archive by a number. An archive therefore survives a
+//! rename, and a new account does not see the messages of a deleted account with the same name.
 
 use imbl::OrdMap;
 use sha2::{Digest, Sha256};
@@ -11,28 +10,28 @@ use super::Message;
 use crate::base::jid::{BareJid, Domain, Localpart};
 use crate::state::Mark;
 
-/// The second half of the mark for what a user has written. No contact has this hash, and a list of
-/// all messages has zeros there.
+/// The second half of the index key for the messages that a user authored. No contact has this
+/// hash, and the key for all of a user's messages has zeros there.
 const WRITTEN: [u8; 8] = [0xFF; 8];
 
-/// The numbers of the archives, by user. No archive has the number 0.
+/// The archive number of each user. No archive has the number 0.
 #[derive(Clone, Debug, Default)]
 pub struct Archives(OrdMap<Localpart, u64>);
 
 impl Archives {
-    /// The mark of all messages of a user, or of those with one contact.
+    /// The index key for all messages of a user, or for those with one contact.
     pub fn mark(&self, username: &str, contact: Option<&BareJid>) -> Mark {
         mark(self.0.get(username).copied().unwrap_or(0), contact)
     }
 
-    /// The mark of what a user has written that is not in the own archive: messages to rooms, and
-    /// text that no archive may list.
+    /// The index key for messages that a user authored but that are not in their archive: messages
+    /// to rooms, and messages with a body that must not be archived.
     pub fn written(&self, username: &str) -> Mark {
         let number = self.0.get(username).copied().unwrap_or(0);
         join(number, WRITTEN)
     }
 
-    /// Whether a user, in whose archive a message is, has written it.
+    /// Whether the user authored a message in their archive.
     pub fn has_written(&self, username: &str, message: &Message, marks: &[Mark]) -> bool {
         marks.contains(&self.mark(username, Some(&message.to.bare)))
     }
@@ -43,13 +42,13 @@ impl Archives {
         join(number, WRITTEN)
     }
 
-    /// The marks of the message with this number: its sender and its recipient find it, if they are
-    /// users of this server.
+    /// The index keys for message `id`, which put it in the archives of its sender and recipient if
+    /// they are local users.
     pub(super) fn marks_of(&mut self, domain: &Domain, id: u64, message: &Message) -> Vec<Mark> {
         self.marks_for(domain, id, message, |_| true)
     }
 
-    /// The same for only some users.
+    /// Like [`Archives::marks_of`], but only for the users that `is_wanted` accepts.
     pub(super) fn marks_for(
         &mut self,
         domain: &Domain,
@@ -59,7 +58,7 @@ impl Archives {
     ) -> Vec<Mark> {
         let (from, to) = (&message.from.bare, &message.to.bare);
         let mut marks = Vec::new();
-        // No other message has these two numbers.
+        // New archive numbers are derived from the message number, so they are unique.
         for (owner, contact, new) in [(from, to, 2 * id), (to, from, 2 * id + 1)] {
             if let Some(user) = owner.local_user(domain).filter(&is_wanted) {
                 let number = *self.0.entry(user).or_insert(new);
@@ -97,7 +96,7 @@ fn mark(number: u64, contact: Option<&BareJid>) -> Mark {
     join(number, hash)
 }
 
-/// The number of the archive comes first, so that the index has all of one user in one place.
+/// The archive number comes first, so that one user's keys are contiguous in the index.
 fn join(number: u64, rest: [u8; 8]) -> Mark {
     let mut mark = [0; 16];
     mark[..8].copy_from_slice(&number.to_be_bytes());
@@ -105,13 +104,13 @@ fn join(number: u64, rest: [u8; 8]) -> Mark {
     Mark(mark)
 }
 
-/// The one of these marks that [`Archives::written`] gives for the author.
+/// Finds the author's key ([`Archives::written`]) among a message's index keys.
 pub fn author_mark(marks: &[Mark]) -> Option<Mark> {
     let is_of_author = |Mark(mark): &Mark| mark.ends_with(&WRITTEN);
     marks.iter().copied().find(is_of_author)
 }
 
-/// The numbers of the archives that list a message with these marks.
+/// The numbers of the archives that list a message with these index keys.
 pub fn archives_with(marks: &[Mark]) -> impl Iterator<Item = u64> {
     marks.iter().filter_map(|Mark(mark)| {
         let (number, rest) = mark.split_first_chunk()?;

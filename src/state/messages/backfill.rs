@@ -119,7 +119,7 @@ impl Backfill {
         Some(summary.last_time)
     }
 
-    /// Forgets what concerns only purged messages. `first` is the oldest number that is left.
+    /// Drops the ranges that cover only purged messages. `first` is the oldest remaining number.
     pub(super) fn forget_before(&mut self, first: u64) {
         while let Some(&(start, end)) = self.ranges.get_min()
             && end <= first

@@ -1,4 +1,5 @@
-//! Messages between users on their way: to clients, to those that wait, and from one client to others.
+//! Delivery of messages between users: to sessions, to the offline queue, and redelivery after a
+//! session ends.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use crate::state::sessions::{Departure, Session, copied, permitted, recipients};
 use crate::state::{Context, Effect, Event, Facts, Output, Refusal};
 
 impl Messages {
-    /// Delivers a message to a user of this server, or stores it until the user is available.
+    /// Delivers a message to a local user, or queues it as an offline message.
     pub(super) fn deliver(
         &mut self,
         cx: &Context,
@@ -57,7 +58,8 @@ impl Messages {
         if message.handling.is_private {
             copied.clear();
         }
-        // Who has a copy misses nothing when the recipient goes before it confirms the message.
+        // Carbon copies are acknowledged too, so that a session with a copy does not get the
+        // message again if the recipient disconnects before acknowledging it.
         let confirms_copies = cx.format >= 2 && !recipients.is_empty();
         let copies = copied.iter().filter(|_| confirms_copies);
         let delivered = (!recipients.is_empty()).then(|| Effect::MessagesDelivered {
@@ -82,7 +84,7 @@ impl Messages {
         }
     }
 
-    /// Gives a client that has become available all that waits for its user.
+    /// Delivers the user's offline messages to a session that has become available.
     pub(super) fn welcome(&mut self, cx: &Context, session: Arc<Session>) -> Output {
         let user = session.jid.bare.localpart();
         let Some(waiting) = user.and_then(|user| self.waiting.remove(&user)) else {
@@ -95,7 +97,8 @@ impl Messages {
         give(&[session], waiting.into_iter().filter(is_due).collect())
     }
 
-    /// Gives what clients did not get before they went to others of the user, or keeps it.
+    /// Redelivers the unacknowledged messages of ended sessions to the user's other sessions, or
+    /// queues them as offline messages.
     pub(super) fn keep(&mut self, cx: &Context, departures: Vec<Departure>) -> Output {
         let mut output = Output::default();
         for Departure {

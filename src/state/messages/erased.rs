@@ -1,13 +1,13 @@
-//! Messages that were erased before their time, because a person wanted it.
+//! A bitmap of the messages that were erased on request before their retention period ended.
 //!
-//! Nodes delete them from their disks in small steps. What is said here counts at once, so all
-//! nodes give the same answers meanwhile.
+//! Nodes delete them from disk incrementally. The bitmap takes effect immediately, so that all
+//! nodes return the same results in the meantime.
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
 
-/// How many numbers a page has, each with a bit.
+/// The number of messages per page, one bit each.
 const PAGE: u64 = 4096;
 const WORD: u64 = 64;
 
@@ -21,7 +21,7 @@ pub struct Erased {
 pub type Page = Arc<[u64]>;
 
 impl Erased {
-    /// Whether it is certain at a glance that both are the same.
+    /// Whether both share the same storage, which is a cheap proof that they are equal.
     pub fn is_same(&self, other: &Self) -> bool {
         self.pages.ptr_eq(&other.pages)
     }
@@ -33,7 +33,7 @@ impl Erased {
             .is_some_and(|word| word & bit != 0)
     }
 
-    /// All from this message on.
+    /// The erased messages from this number on.
     pub fn from(&self, message: u64) -> impl Iterator<Item = u64> {
         let pages = self.pages.range(message / PAGE..);
         let words = pages.flat_map(|(page, words)| (page * PAGE / WORD..).zip(words.iter()));
@@ -52,7 +52,7 @@ impl Erased {
         message
     }
 
-    /// Those in pages that are not the same in `known`.
+    /// The pages that differ from those in `known`.
     pub fn since(&self, known: &Self) -> Self {
         let pages = self.pages.iter();
         let pages = pages.filter(|(number, page)| known.pages.get(*number) != Some(page));
@@ -77,7 +77,7 @@ impl Erased {
         true
     }
 
-    /// Forgets pages whose messages are all purged.
+    /// Drops the pages whose messages are all purged.
     pub(super) fn forget_before(&mut self, first: u64) {
         while let Some(oldest) = self.pages.get_min().map(|(page, _)| *page)
             && (oldest + 1) * PAGE <= first
@@ -94,13 +94,13 @@ impl Erased {
         self.pages.insert(number, page);
     }
 
-    /// Adds the pages of another part.
+    /// Adds the pages of another bitmap.
     pub fn extend(&mut self, part: Self) {
         self.pages.extend(part.pages);
     }
 }
 
-/// The word of a message in its page, and its bit there.
+/// The word index and bit mask of a message within its page.
 fn place(message: u64) -> (usize, u64) {
     let number = message % PAGE;
     let word = usize::try_from(number / WORD).unwrap_or_default(); // it is small

@@ -1,6 +1,6 @@
-//! Erasing single messages: from the archive, from where they wait, and from the history of rooms.
+//! Erases individual messages from the archive, offline queues and room histories.
 //!
-//! Who proposes it has read the messages, and says where the state has them. So nothing is searched
+//! The proposer has read the messages and states where the state holds them, so no search is needed
 //! here.
 
 use serde::{Deserialize, Serialize};
@@ -11,21 +11,21 @@ use crate::base::jid::Localpart;
 use crate::state::rooms::Address;
 use crate::state::{Effect, Output, Refusal};
 
-/// How many messages one command can erase.
+/// The maximum number of messages that one command can erase.
 pub const ERASED_MAX: usize = 1024;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Erasure {
-    /// The number in the archive. The message may be purged there already.
+    /// The number in the archive. The message may already be purged from it.
     pub message: u64,
-    /// Where else it is.
+    /// Where else the message is held.
     pub place: Option<Place>,
 }
 
-/// Where the state has a message, or its number.
+/// Where the state holds a message or its number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Place {
-    /// It waits for this user.
+    /// This user's offline queue.
     Waiting {
         user: Localpart,
         /// Whether it counts as unread.
@@ -33,18 +33,18 @@ pub enum Place {
     },
     /// The history of a room.
     History(Address),
-    /// It is the subject of a room, since that time.
+    /// The subject of a room, set at that time.
     Subject(Address, Timestamp),
 }
 
 impl Messages {
-    /// Whether a message waits for this user.
+    /// Whether a message is in this user's offline queue.
     pub fn is_waiting(&self, username: &str, message: u64) -> bool {
         let waiting = self.waiting.get(username);
         waiting.is_some_and(|all| all.binary_search(&message).is_ok())
     }
 
-    /// The messages that wait for this user, oldest first.
+    /// This user's offline messages, oldest first.
     pub fn waiting_for(&self, username: &str) -> impl Iterator<Item = u64> {
         self.waiting.get(username).into_iter().flatten().copied()
     }
@@ -69,7 +69,7 @@ impl Messages {
         Ok(output)
     }
 
-    /// Takes back a message that waits.
+    /// Removes a message from the offline queue.
     fn withdraw(&mut self, user: &Localpart, message: u64, has_body: bool) {
         let Some(waiting) = self.waiting.get_mut(user) else {
             return;

@@ -1,4 +1,5 @@
-//! Messages that occupants send to their room, or to each other in it (XEP-0045 §7.4, §7.5, §8.1).
+//! MUC messages: groupchat messages, private messages and subject changes (XEP-0045 §7.4, §7.5,
+//! §8.1).
 
 use std::sync::Arc;
 
@@ -8,8 +9,8 @@ use crate::state::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
 use crate::state::sessions::Session;
 use crate::state::{Context, Effect, Event, Facts, Mark, Output, Refusal};
 
-/// The mark of all messages of a room in the archive, or of those of one occupant, by nickname or
-/// by bare JID. `since` tells the room from an older one of the same name.
+/// The index key for all archived messages of a room, or for those of one occupant, by nickname or
+/// bare JID. `since` distinguishes the room from an earlier one with the same name.
 pub fn room_mark(room: &BareJid, since: u64, by: Option<&str>) -> Mark {
     use sha2::{Digest, Sha256};
     let mut hash = Sha256::new();
@@ -20,12 +21,12 @@ pub fn room_mark(room: &BareJid, since: u64, by: Option<&str>) -> Mark {
         hash.update(by);
     }
     let hash: [u8; 32] = hash.finalize().into();
-    // Marks of users have zeros or the hash of a contact in the second half, and their number in
-    // the first.
+    // In contrast, a user's key has the archive number in the first half, and zeros or the hash of
+    // a contact in the second.
     Mark(*hash.first_chunk().unwrap_or(&[0; 16]))
 }
 
-/// The room that a message is for.
+/// The room that a message is addressed to.
 pub(super) fn address(to: &Jid) -> Option<Address> {
     Some(Address {
         service: to.bare.to_domain(),
@@ -37,7 +38,8 @@ fn in_room(address: &Address, occupant: &Occupant) -> Jid {
     Jid::new(address.jid(), Some(occupant.nick.clone()))
 }
 
-/// Everybody finds the messages of a nickname, and some those of a user.
+/// Indexes a message by room, by nickname and by real JID. Only some users may search by the
+/// latter.
 pub(super) fn marks(room: &Room, message: &Message, speaker: &BareJid) -> Vec<Mark> {
     let nick = message.from.to_string();
     let by = [None, Some(&*nick), Some(speaker.as_str())];
@@ -118,8 +120,8 @@ impl Messages {
         }
     }
 
-    /// A private message reaches all clients that share a nickname. The archives of both users have it,
-    /// each as its user has seen it: he may not know who the other one is.
+    /// Delivers a private message to all sessions that share the nickname. Each user's archive
+    /// stores it as that user saw it, because they may not know the other's real JID.
     fn send_privately(
         &mut self,
         cx: &Context,
@@ -141,7 +143,7 @@ impl Messages {
             from: in_room(address, speaker),
             to,
             stanza: Arc::clone(&new.stanza),
-            // Each client in the room gets it from there.
+            // No carbons: each session in the room receives the message directly.
             handling: Handling {
                 is_private: true,
                 ..new.handling
@@ -160,7 +162,8 @@ impl Messages {
         Ok(output)
     }
 
-    /// Puts a private message into the archive of its sender, whose other clients get copies.
+    /// Stores a private message in the archive of its sender, whose other sessions get carbon
+    /// copies.
     fn keep_own(&mut self, cx: &Context, speaker: &Occupant, new: &NewMessage) -> Output {
         let message = Message {
             from: speaker.session.clone(),
@@ -187,7 +190,7 @@ impl Messages {
     }
 }
 
-/// In format 1, a private message is in no archive.
+/// In format 1, private messages are not archived.
 fn send_unseen(
     address: &Address,
     room: &Room,

@@ -1,4 +1,4 @@
-//! What a message is made of, and how it is to be handled.
+//! Message types and their handling flags.
 
 use std::sync::Arc;
 
@@ -17,33 +17,33 @@ pub struct Message {
     pub handling: Handling,
 }
 
-/// What follows from the type of a message and from its hints (XEP-0334).
+/// Flags derived from a message's type and its processing hints (XEP-0334).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Handling {
-    /// It is part of a conversation: if the client that it is for has gone, others of that user get
-    /// it.
+    /// Part of a conversation: if the addressed resource is unavailable, the user's other resources
+    /// receive it.
     pub is_chat: bool,
-    /// It has text, so it counts as unread.
+    /// It has a body, so it counts as unread.
     pub has_body: bool,
-    /// It must not be found in the archive once it is delivered.
+    /// It must not be retrievable from the archive once it is delivered.
     pub is_transient: bool,
-    /// Other clients of the two users get no copies (XEP-0280).
+    /// The other sessions of both users get no carbon copies (XEP-0280).
     pub is_private: bool,
 }
 
-/// A message as the archive has it.
+/// A message as stored in the archive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Archived {
     pub at: Timestamp,
     pub message: Message,
-    /// Who has sent it to a room, by the real JID.
+    /// The real JID of the sender of a groupchat message.
     pub publisher: Option<Jid>,
 }
 
 /// A message that a client sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewMessage {
-    /// Its place among all stanzas of the session.
+    /// Its sequence number among all stanzas of the session.
     pub number: u64,
     pub to: Jid,
     /// See [`Message::stanza`].
@@ -53,26 +53,26 @@ pub struct NewMessage {
     pub room: Option<RoomText>,
 }
 
-/// What a message to a room is.
+/// The kind of a message to a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RoomText {
-    /// The text for everybody.
+    /// A groupchat message to all occupants.
     Body(Box<str>),
     Subject(Box<str>),
     /// A private message to one occupant.
     Private,
 }
 
-/// A message that is in the archive, with those who get it now.
+/// An archived message with the sessions that receive it immediately.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sent {
     /// Its number in the archive.
     pub id: u64,
     pub message: Message,
-    /// Empty if it waits until the user is available.
+    /// Empty for an offline message.
     pub recipients: Vec<Arc<Session>>,
-    /// Other clients of the recipient that get a copy.
+    /// The recipient's other sessions that get a carbon copy.
     pub copied: Vec<Arc<Session>>,
-    /// Whether these have to confirm it, too.
+    /// Whether the carbon copies must be acknowledged too.
     pub confirms_copies: bool,
 }

@@ -1,8 +1,7 @@
-//! Messages between users: who gets them, which ones wait, and how many are unread.
+//! Messages: delivery, the archive (MAM), offline queues and unread counts.
 //!
-//! A message is stored once, in the archive, a ledger on disk. The state has only the numbers of
-//! those that wait until their recipient is available. So what a client finds at its next login and
-//! what the archive has cannot differ.
+//! A message is stored once, in the archive, an on-disk table. The state holds only the numbers of
+//! offline messages, so what a client receives at its next login cannot differ from the archive.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -51,29 +50,29 @@ pub use retraction::{
 pub use skipped::ArchiveOwner;
 pub use times::{JUMP, Times};
 
-/// How many messages can wait for one user.
+/// The maximum number of offline messages per user.
 pub const WAITING_MAX: usize = 1_000;
-/// How many messages one command can send.
+/// The maximum number of messages in one command.
 pub const TOGETHER_MAX: usize = 256;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// A client sends messages. Those that the session has sent already are left out, so a
-    /// repetition does no harm.
+    /// Sends a client's messages. Those that the session has already sent are skipped, so the
+    /// command is idempotent.
     Send {
         from: Jid,
         serial: u64,
-        /// In the order in which they came.
+        /// In the order of arrival.
         messages: Vec<NewMessage>,
-        /// How many messages the history of a room keeps.
+        /// The number of messages that a room's history keeps.
         history: u32,
     },
-    /// Forgets all messages before this number.
+    /// Purges all messages before this number.
     Purge { before: u64 },
-    /// Forgets these messages, wherever the state has them.
+    /// Erases these messages wherever the state holds them.
     #[serde(serialize_with = "Since::<2>::variant")]
     Erase(Vec<Erasure>),
-    /// Takes in messages of another server, oldest first.
+    /// Imports messages from another server, oldest first.
     #[serde(serialize_with = "Since::<2>::variant")]
     Restore(Restoration),
     /// Replaces messages with tombstones.
@@ -88,17 +87,17 @@ pub struct Messages {
     purged: u64,
     /// The newest number in the archive, or 0.
     last: u64,
-    /// What is gone of the archive besides.
+    /// Messages that were erased individually, apart from the purged ones.
     pub erased: Erased,
     /// The messages whose record in the archive was overwritten with a tombstone.
     pub retracted: Erased,
     pub times: Times,
-    /// The newest message that clients may know by its number. Format 1 showed them all.
+    /// The newest message that clients may know by its number. Format 1 exposed all numbers.
     shown: Option<u64>,
-    /// Numbers of the messages for each user, oldest first.
+    /// The numbers of each user's offline messages, oldest first.
     waiting: OrdMap<Localpart, Vector<u64>>,
-    /// For each user who has been online and is offline now: how many messages with text have come
-    /// since.
+    /// For each offline user who has been online before: the number of messages with a body
+    /// received since going offline.
     unread: OrdMap<Localpart, u64>,
     restored: Option<restore::Progress>,
     pub skipped: skipped::Skipped,
@@ -145,18 +144,18 @@ enum Record {
 }
 
 impl Messages {
-    /// How many messages with text have come since the user went offline. `None` for who was never
-    /// online, or is now.
+    /// The number of messages with a body received since the user went offline. `None` if the user
+    /// is online or never was.
     pub fn unread(&self, username: &str) -> Option<u64> {
         self.unread.get(username).copied()
     }
 
-    /// How many messages wait until the user is available.
+    /// The number of offline messages for the user.
     pub fn waiting(&self, username: &str) -> usize {
         self.waiting.get(username).map_or(0, Vector::len)
     }
 
-    /// The numbers of all messages in the archive, and of those that are erased.
+    /// The range of message numbers in the archive, including erased messages.
     pub fn archived(&self) -> Range<u64> {
         self.purged + 1..self.last + 1
     }
@@ -166,7 +165,8 @@ impl Messages {
         self.shown.is_none_or(|newest| message <= newest)
     }
 
-    /// From this message on, [`Archives::written`] finds what is not in the archive of its author.
+    /// From this message on, [`Archives::written`] finds the messages that are not in their
+    /// author's archive.
     pub fn first_signed(&self) -> u64 {
         self.shown.map_or(u64::MAX, |shown| shown + 1)
     }
@@ -261,7 +261,7 @@ impl Messages {
         Ok(output)
     }
 
-    /// Puts a message into the archive; its number and its time there.
+    /// Appends a message to the archive. Returns its number, its timestamp and the write.
     fn archive(
         &mut self,
         cx: &Context,
@@ -292,7 +292,7 @@ impl Messages {
         (self.last, at, put)
     }
 
-    /// Lets its author find a message that is not in the own archive.
+    /// Indexes a message by author if it is not in the author's own archive.
     fn sign(&mut self, cx: &Context, author: &Jid, new: &NewMessage, ledger: &mut [LedgerPut]) {
         let is_public = matches!(new.room, Some(RoomText::Body(_) | RoomText::Subject(_)));
         let is_hidden = new.handling.is_transient && new.handling.has_body;

@@ -1,5 +1,5 @@
-//! Imports messages of another server: they enter the archive with their original times, and some
-//! still wait for their recipients.
+//! Imports messages from another server. They enter the archive with their original timestamps, and
+//! undelivered ones become offline messages.
 //!
 //! They arrive sorted by time. Those whose account or room is missing are added by a later run (see
 //! `skipped`), and are then older than the end of the archive (see `backfill`).
@@ -18,30 +18,30 @@ use crate::state::audit::ImportId;
 use crate::state::rooms::GroupchatMessage;
 use crate::state::{Context, Effect, Facts, Mark, Output, Question, Refusal, Reply};
 
-/// A part of what another server has had.
+/// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restoration {
-    /// A digest of all its messages.
+    /// A digest of all messages of the import.
     pub source: ImportId,
-    /// How many of them come before these.
+    /// The number of the import's messages that precede these.
     pub before: u64,
     pub messages: Vec<Restored>,
-    /// How many messages the history of a room keeps.
+    /// The number of messages that a room's history keeps.
     pub history: u32,
 }
 
-/// A message of another server.
+/// A message from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restored {
     pub at: Timestamp,
     pub message: Message,
-    /// Whether the recipient has not got it yet.
+    /// Whether it has not been delivered yet.
     pub waits: bool,
-    /// If it was said to everybody in a room: by whom, by the real JID, and the text.
+    /// For a groupchat message: the sender's real JID and the body.
     pub said: Option<(Jid, Box<str>)>,
 }
 
-/// Messages of which other server are in the archive, and how many.
+/// The import whose messages are in the archive, and how many of them have been processed.
 pub type Progress = (ImportId, u64);
 
 /// The snapshot records about an import, besides its [`Progress`].
@@ -79,7 +79,7 @@ impl Restored {
         users.map(ArchiveOwner::User).collect()
     }
 
-    /// Its sender and its recipient, as far as they can have accounts here.
+    /// The localparts of its sender and recipient, which may be local accounts.
     fn users(&self) -> impl Iterator<Item = Localpart> {
         let people = [&self.message.from, &self.message.to];
         people.into_iter().filter_map(|jid| jid.bare.localpart())
@@ -118,7 +118,8 @@ impl Messages {
         }
     }
 
-    /// Whether messages of this server can come into the archive.
+    /// Whether this import may write to the archive: it must be empty or have been started by the
+    /// same import.
     pub fn can_restore(&self, source: &ImportId) -> bool {
         self.last == 0 || self.restored.is_some_and(|(known, _)| known == *source)
     }
@@ -273,7 +274,7 @@ impl Messages {
         output
     }
 
-    /// Puts a message of old into the archive; its number there.
+    /// Appends an imported message to the archive and returns its number.
     fn put_back(
         &mut self,
         cx: &Context,

@@ -16,7 +16,7 @@ use crate::state::{
     Context, Effect, Facts, Ledger, LedgerPut, Mark, Output, Question, Refusal, encoding,
 };
 
-/// How many tombstones one command can write.
+/// The maximum number of tombstones that one command can write.
 pub const TOMBSTONES_MAX: usize = 64;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,9 +33,9 @@ pub struct Retraction {
 pub struct Tombstone {
     /// The number of the message in the archive.
     pub message: u64,
-    /// The archived message with another stanza.
+    /// The archived message with its stanza replaced.
     pub archived: Archived,
-    /// The marks of the message, which stay the same.
+    /// The message's index keys, which stay the same.
     pub marks: Vec<Mark>,
     /// Whether the message set the subject of its room.
     pub was_subject: bool,
@@ -57,7 +57,7 @@ pub struct ModerationNotice {
     pub stanza: Arc<str>,
     /// What the API and the console show for it.
     pub text: Box<str>,
-    /// How many messages the history of the room keeps.
+    /// The number of messages that the room's history keeps.
     pub history: u32,
 }
 

@@ -20,7 +20,7 @@ pub enum ArchiveOwner {
     Room(Address),
 }
 
-/// A hash of the owner's name, so that the state has no names of people without an account.
+/// A hash of the owner's name, so that the state holds no names of users without an account.
 pub type OwnerKey = [u8; 16];
 
 /// The positions in the import between which all messages of one owner are missing.

@@ -45,7 +45,7 @@ fn open(world: &mut World, text: &str) -> u64 {
     }
 }
 
-/// Makes a client available; the messages that have waited.
+/// Makes a client available and returns the offline messages that it receives.
 fn available(world: &mut World, text: &str, serial: u64, priority: i8) -> Vec<u64> {
     let presence = Presence {
         available: true,

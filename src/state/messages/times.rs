@@ -1,39 +1,39 @@
-//! The times of the messages in the archive.
+//! Timestamps of archived messages.
 //!
-//! They follow the numbers, so that a time can be found by bisection. A clock that was wrong breaks
-//! this order once: when it is right again, the times go back.
+//! Timestamps increase with message numbers, so that a time can be found by binary search. A wrong
+//! clock breaks this order once: when it is corrected, the timestamps go back and a new run starts.
 //!
-//! Old messages are purged by time, and a clock that is years ahead would take them all. So a jump
-//! of more than a day counts only when the messages after it have gone on for a day.
+//! Old messages are purged by age, so a clock that is years ahead would purge them all. A forward
+//! jump of more than a day is therefore trusted only after later messages have spanned another day.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
 use crate::base::clock::Timestamp;
 
-/// Messages that nodes propose at the same moment may come in any order. A time that is further
-/// back, in milliseconds, means that a clock was wrong.
+/// Messages that nodes propose concurrently may arrive in any order. A timestamp that goes back by
+/// more than this many milliseconds means that a clock was wrong.
 const TOGETHER: i64 = 60_000;
 
-/// A jump of more than that may be a wrong clock, in milliseconds.
+/// A forward jump of more than this many milliseconds may be a wrong clock.
 pub const JUMP: i64 = 24 * 3600 * 1000;
 
-/// How often the times can go back. Beyond that, new messages get the latest time so far.
+/// How often timestamps can go back. Beyond that, new messages get the latest timestamp so far.
 const TURNS_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Times {
     pub(super) last: Timestamp,
-    /// The numbers of the messages at which the times go back.
+    /// The numbers of the messages at which the timestamps go back.
     pub(super) turns: VecDeque<u64>,
-    /// The newest time that is certainly not ahead.
+    /// The newest timestamp that is known not to be in the future.
     pub(super) trusted: Timestamp,
-    /// The time after the last jump, while that is in doubt.
+    /// The timestamp after the last forward jump, while that jump is not yet trusted.
     pub(super) doubted: Option<Timestamp>,
 }
 
 impl Times {
-    /// The newest time that is certainly not ahead.
+    /// The newest timestamp that is known not to be in the future.
     pub fn trusted(&self) -> Timestamp {
         self.trusted
     }
@@ -52,12 +52,12 @@ impl Times {
         }
     }
 
-    /// Whoever gives the next message this time is certain of it.
+    /// Trusts `at` unconditionally, because the caller knows that it is correct.
     pub(super) fn vouch(&mut self, at: Timestamp) {
         (self.trusted, self.doubted) = (self.trusted.max(at), None);
     }
 
-    /// The time of the message with this number, which is the next one.
+    /// Assigns the timestamp of the next message, which has this number.
     pub(super) fn next(&mut self, number: u64, at: Timestamp) -> Timestamp {
         self.trust(at);
         let goes_back = at.0.saturating_add(TOGETHER) < self.last.0;
@@ -70,21 +70,21 @@ impl Times {
         self.last
     }
 
-    /// The rule of format 1: times never go back, whatever the clocks say.
+    /// The rule of format 1: timestamps never go back, whatever the clocks say.
     pub(super) fn next_in_order(&mut self, at: Timestamp) -> Timestamp {
         self.last = self.last.max(at);
         self.trusted = self.last;
         self.last
     }
 
-    /// Forgets what is about messages before this number.
+    /// Drops the data about messages before this number.
     pub(super) fn forget(&mut self, before: u64) {
         while self.turns.front().is_some_and(|turn| *turn <= before) {
             self.turns.pop_front();
         }
     }
 
-    /// Splits the numbers of messages into ranges whose times never go back.
+    /// Splits a range of message numbers into runs whose timestamps never go back.
     pub fn runs(&self, Range { start, end }: Range<u64>) -> Vec<Range<u64>> {
         let turns = self.turns.iter().copied();
         let inside = turns.filter(|turn| (start + 1..end).contains(turn));

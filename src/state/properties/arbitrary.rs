@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-/// A few keys, some below others.
+/// Uses a few keys, some of which are children of others.
 pub fn command() -> BoxedStrategy<Command> {
     let key = || {
         prop_oneof![

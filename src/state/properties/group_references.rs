@@ -1,4 +1,4 @@
-//! Keeps the properties that grant rights to a group pointing at that group, not at its name.
+//! Updates the properties that grant permissions to a group when that group is renamed or deleted.
 
 use super::{ADMIN_GROUP, JID_LISTS, Properties};
 use crate::base::groupjid;

@@ -1,4 +1,4 @@
-//! What commands do to properties.
+//! Tests of the property commands.
 #![allow(clippy::unwrap_used)]
 
 use super::*;

@@ -10,7 +10,7 @@ use super::*;
 use crate::base::clock::Timestamp;
 use crate::base::jid::Jid;
 
-/// The SHA-1 of a picture.
+/// The SHA-1 of an avatar.
 const DIGEST: &str = "111f4b3c50d7b0df729d299bc6f8e9ef9066971f";
 
 fn text(texts: &'static [&'static str]) -> impl Strategy<Value = Arc<str>> {
@@ -131,7 +131,7 @@ pub fn revision() -> impl Strategy<Value = Revision> {
     })
 }
 
-/// For what other collections keep.
+/// For the commands of other collections that store part of their data in PEP nodes.
 pub fn split() -> impl Strategy<Value = Split> {
     let was = prop_oneof![3 => Just(None), 1 => Just(Some(digest("A")))];
     (option::of("[A-C]"), was, revision()).prop_map(|(rest, was, revision)| Split {

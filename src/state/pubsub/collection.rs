@@ -1,5 +1,5 @@
-//! Nodes as a part of the replicated state: what a command asks of the others, what follows from
-//! their changes, and how nodes are stored.
+//! The [`Collection`] implementation for PubSub: lookups, effects of other collections, and
+//! snapshot records.
 
 use std::sync::Arc;
 
@@ -47,8 +47,8 @@ impl PubSub {
         }
     }
 
-    /// Does something to the nodes of an account or a room. If its picture is another one then, others
-    /// have to know.
+    /// Runs `change` on the nodes of an account or a room, and returns an effect if that changes
+    /// its avatar.
     fn watching_picture<T>(
         &mut self,
         host: &Host,
@@ -129,7 +129,7 @@ impl Collection for PubSub {
         self.nodes.track();
     }
 
-    /// What is published is too much for the feed.
+    /// Published items are left out of the feed, because they change too often.
     fn touched(&mut self, cx: &Context) -> Vec<Touch> {
         let before = self.nodes.tracked();
         let changed = self.nodes.since(&before);
@@ -144,7 +144,7 @@ impl Collection for PubSub {
     }
 
     fn records(&self) -> Records<'_> {
-        // Older releases know no such collection. So there is nothing until something was published.
+        // Omitted until something is published, because older releases do not know this collection.
         let last = (self.last > 0).then_some(Record::Last(self.last));
         let nodes = self.iter();
         let nodes = nodes.map(|(address, node)| {

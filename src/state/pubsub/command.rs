@@ -1,4 +1,4 @@
-//! What can be done with nodes.
+//! PubSub commands.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::base::jid::{BareJid, Jid, Localpart};
 pub enum Command {
     #[serde(serialize_with = "Since::<2>::variant")]
     Create(Creation),
-    /// The first publication makes a node of an account.
+    /// Publishes an item. A PEP node is created by its first publication.
     #[serde(serialize_with = "Since::<2>::variant")]
     Publish(Publication),
     /// Removes items.
@@ -30,19 +30,19 @@ pub enum Command {
     Subscribe(SubscriptionRequest),
     #[serde(serialize_with = "Since::<2>::variant")]
     Unsubscribe(Unsubscription),
-    /// An owner changes subscriptions, and so decides about those who wait.
+    /// An owner changes subscriptions, which includes approving or denying pending ones.
     #[serde(serialize_with = "Since::<2>::variant")]
     SetSubscriptions(SubscriptionChanges),
-    /// An owner changes affiliations. The answer has the refusal of each
+    /// An owner changes affiliations. The reply has the refusal, if any, of each change
     /// ([`Reply::Each`](crate::state::Reply::Each)).
     #[serde(serialize_with = "Since::<2>::variant")]
     SetAffiliations(AffiliationChanges),
-    /// Brings a node of another server, or more of its items.
+    /// Imports a node from another server, or more of its items.
     #[serde(serialize_with = "Since::<2>::variant")]
     Restore(Restoration),
 }
 
-/// A client that wants something of a node. Where there is none, an administrator does.
+/// The client that makes a request. A command without one comes from an administrator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Actor {
     pub user: BareJid,
@@ -50,8 +50,8 @@ pub struct Actor {
     pub session: u64,
 }
 
-/// What a host can have. It comes from system properties, so all nodes of the cluster must get it
-/// from here.
+/// The limits of a host. They come from system properties, and are part of the command so that all
+/// cluster nodes apply the same values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
     /// Bytes of one payload.
@@ -70,7 +70,7 @@ pub struct Limits {
 pub struct Creation {
     pub address: Address,
     pub by: Actor,
-    /// What is other than by default.
+    /// The settings that differ from the defaults.
     pub settings: Vec<Setting>,
     pub limits: Limits,
 }
@@ -80,7 +80,7 @@ pub struct Publication {
     pub address: Address,
     pub by: Actor,
     pub item: Option<NewItem>,
-    /// How the node must be configured, or is if it is new.
+    /// Publish options: preconditions for an existing node, or the configuration of a new one.
     pub options: Vec<Setting>,
     pub limits: Limits,
 }
@@ -88,7 +88,7 @@ pub struct Publication {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NewItem {
     pub id: Arc<str>,
-    /// An element as canonical XML, or nothing.
+    /// An element as canonical XML, or empty.
     pub payload: Arc<str>,
 }
 
@@ -96,13 +96,13 @@ pub struct NewItem {
 pub struct Retraction {
     pub address: Address,
     pub by: Option<Actor>,
-    /// All of them must be there.
+    /// All of them must exist.
     pub ids: Vec<Arc<str>>,
-    /// Whether subscribers are told even if the node does not do so by itself.
+    /// Whether to notify subscribers even if the node is not configured to.
     pub notifies: bool,
 }
 
-/// An owner wants something of a node that needs no more words.
+/// An owner's request that takes no arguments besides the node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     pub address: Address,
@@ -120,11 +120,11 @@ pub struct Configuration {
 pub struct SubscriptionRequest {
     pub address: Address,
     pub by: Actor,
-    /// The user or one of his clients.
+    /// The user's bare JID or one of their full JIDs.
     pub jid: Jid,
     /// See [`Node::admit`](super::Node::admit).
     pub is_close: bool,
-    /// The message by which owners are asked, if they have to be.
+    /// The approval request that is sent to the owners if the subscription needs approval.
     pub question: Arc<str>,
     pub limits: Limits,
 }
@@ -169,7 +169,7 @@ impl Command {
         }
     }
 
-    /// The user whose picture it may change.
+    /// The user whose avatar this command may change.
     pub fn portrayed(&self) -> Option<&Localpart> {
         let is_about_people = matches!(
             self,

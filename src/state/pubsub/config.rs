@@ -1,4 +1,4 @@
-//! How a node is configured (XEP-0060 §8.2, §16.4.4), and what it has by default.
+//! Node configuration (XEP-0060 §8.2, §16.4.4) and its defaults.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,18 +7,19 @@ use super::{Address, Host};
 
 /// The bookmarks of a user (XEP-0402).
 pub const BOOKMARKS: &str = "urn:xmpp:bookmarks:1";
-/// The picture of a user, and what it is (XEP-0084).
+/// A user's avatar and its metadata (XEP-0084).
 pub const AVATAR_DATA: &str = "urn:xmpp:avatar:data";
 pub const AVATAR_METADATA: &str = "urn:xmpp:avatar:metadata";
 
 /// The vCard of a chat room (XEP-0486).
 pub const ROOM_VCARD: &str = "vcard-temp";
 
-/// What only the account may see. The names end here, or go on.
+/// Prefixes of the nodes that only the account itself may read.
 const PRIVATE: [&str; 3] = [BOOKMARKS, "urn:xmpp:mds:displayed:", "storage:"];
-/// Keys of OMEMO (XEP-0384): whoever writes to the account needs them.
+/// Prefixes of the OMEMO key nodes (XEP-0384), which anyone who writes to the account must be able
+/// to read.
 const KEYS: [&str; 2] = ["urn:xmpp:omemo:", "eu.siacs.conversations.axolotl."];
-/// The keys of all devices are in one node since that version.
+/// Since OMEMO 2, the key bundles of all devices are in one node.
 const BUNDLES: &str = "urn:xmpp:omemo:2:bundles";
 
 /// As many items as the server allows.
@@ -28,13 +29,13 @@ pub const UNLIMITED: u32 = u32::MAX;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum AccessModel {
     Open,
-    /// Who may see the presence of the owner.
+    /// Entities that are subscribed to the owner's presence.
     Presence,
-    /// Who is in one of these groups of the owner's roster.
+    /// Entities in one of the allowed groups of the owner's roster.
     Roster,
-    /// Who has subscribed with the consent of an owner.
+    /// Subscribers that an owner has approved.
     Authorize,
-    /// Who has an affiliation.
+    /// Entities with an affiliation.
     Whitelist,
 }
 
@@ -53,22 +54,22 @@ pub enum PublishModel {
     Open,
 }
 
-/// When a subscriber gets the newest item without asking.
+/// When the last published item is sent to a subscriber automatically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum SendLast {
     Never,
-    /// Once he has subscribed.
+    /// On subscription.
     OnSubscription,
-    /// Also whenever one of his clients comes online.
+    /// On subscription, and whenever one of the subscriber's clients comes online.
     OnPresence,
 }
 
-/// Texts that few nodes have.
+/// String settings that few nodes use.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Texts {
     pub title: Box<str>,
     pub description: Box<str>,
-    /// The kind of payload, mostly its namespace.
+    /// The payload type, usually its namespace.
     pub payload_type: Box<str>,
     /// See [`AccessModel::Roster`].
     pub groups: Vec<Box<str>>,
@@ -77,34 +78,34 @@ pub struct Texts {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Config {
     pub texts: Option<Box<Texts>>,
-    /// At least one. Older items make room for newer ones.
+    /// At least one. The oldest items are evicted first.
     pub max_items: u32,
     /// In bytes.
     pub max_payload: u32,
     pub access: AccessModel,
     pub publish: PublishModel,
     pub send_last: SendLast,
-    /// Whether items are kept.
+    /// Whether items are stored.
     pub persists: bool,
-    /// Whether subscribers are told anything,
+    /// Whether subscribers get event notifications.
     pub notifies: bool,
-    /// with the payloads,
+    /// Whether notifications include payloads.
     pub includes_payloads: bool,
-    /// also of a new configuration,
+    /// Whether subscribers are notified of configuration changes.
     pub notifies_config: bool,
-    /// of the end of the node,
+    /// Whether subscribers are notified when the node is deleted.
     pub notifies_delete: bool,
-    /// and of items that are removed.
+    /// Whether subscribers are notified when items are retracted.
     pub notifies_retract: bool,
-    /// Whether notifications are headlines, and else normal messages.
+    /// Whether notifications have the message type `headline` instead of `normal`.
     pub is_headline: bool,
-    /// Whether anybody can subscribe.
+    /// Whether subscriptions are allowed.
     pub has_subscribers: bool,
     /// Whether items name their publisher.
     pub names_publisher: bool,
 }
 
-/// One thing that an owner can set.
+/// One configuration option of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Setting {
     Title(Box<str>),
@@ -128,8 +129,8 @@ pub enum Setting {
 }
 
 impl Config {
-    /// What a new node has, unless its creator wants something else. It goes by the name of the
-    /// node, so that nothing private is shown by a client that does not ask for privacy.
+    /// The default configuration of a new node. It depends on the node's name, so that private data
+    /// stays private even if the client does not request that.
     pub fn of(address: &Address) -> Self {
         let name = &*address.node;
         let is_one_of = |names: &[&str]| names.iter().any(|one| name.starts_with(one));
@@ -197,7 +198,7 @@ impl Config {
         }
     }
 
-    /// All of this as one would set it.
+    /// The configuration as a list of settings.
     pub fn settings(&self) -> Vec<Setting> {
         let texts = self.texts();
         vec![
@@ -228,7 +229,7 @@ impl Config {
         self
     }
 
-    /// Whether all of this is so already (XEP-0060 §7.1.5).
+    /// Whether the configuration satisfies these publish-option preconditions (XEP-0060 §7.1.5).
     pub fn meets(&self, settings: &[Setting]) -> bool {
         self.clone().with(settings) == *self
     }

@@ -1,4 +1,4 @@
-//! Why something cannot be done with a node. Each reason has its error in XEP-0060.
+//! PubSub errors. Each corresponds to an error condition of XEP-0060.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,21 +15,21 @@ pub enum Fault {
     NotPrivileged,
     #[error("not a publisher of the node")]
     NotPublisher,
-    /// The node is as the publisher does not want it to be.
-    #[error("the node is configured in another way")]
+    /// The node's configuration does not match the publish options.
+    #[error("the node's configuration does not match the publish options")]
     PreconditionNotMet,
 
-    #[error("who cannot see the owner's presence cannot see the node")]
+    #[error("access to the node requires a subscription to the owner's presence")]
     PresenceRequired,
     #[error("not in a group that can see the node")]
     NotInGroup,
     #[error("only subscribers can see the node")]
     SubscribersOnly,
-    #[error("only those on its list can see the node")]
+    #[error("not on the node's whitelist")]
     Closed,
-    #[error("nobody can subscribe to the node")]
+    #[error("the node does not allow subscriptions")]
     NoSubscriptions,
-    #[error("an owner of the node has not decided yet")]
+    #[error("the subscription is pending approval by an owner")]
     Pending,
     #[error("not subscribed to the node")]
     NotSubscribed,
@@ -38,11 +38,11 @@ pub enum Fault {
 
     #[error("the node keeps no items")]
     NotPersistent,
-    #[error("the node wants an item")]
+    #[error("the node requires an item")]
     ItemRequired,
-    #[error("the node takes no items")]
+    #[error("the node does not accept items")]
     ItemForbidden,
-    #[error("the node wants a payload")]
+    #[error("the node requires a payload")]
     PayloadRequired,
     #[error("the payload is too big")]
     PayloadTooBig,

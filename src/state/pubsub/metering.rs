@@ -22,7 +22,7 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    /// Follows a node that is added, changed or removed.
+    /// Updates the counters for a node that is added, changed or removed.
     pub(super) fn changed(&mut self, address: &Address, old: Option<&Node>, new: Option<&Node>) {
         self.count_items(&address.host, old, new);
         let has_same_owners = old.zip(new).is_some_and(|(old, new)| {

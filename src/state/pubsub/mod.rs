@@ -1,10 +1,10 @@
-//! Publish-subscribe (XEP-0060): nodes to which people publish items, and who is told of them.
+//! PubSub (XEP-0060) and PEP (XEP-0163): nodes, their items and their subscribers.
 //!
-//! Each account has nodes of its own (XEP-0163): bookmarks, pictures, keys, moods. The same rules
-//! hold for the nodes of the service `pubsub.<domain>`, which belong to whoever makes them.
+//! Each account has its own PEP nodes, such as bookmarks, avatars, OMEMO keys and moods. The same
+//! rules apply to the nodes of the service `pubsub.<domain>`, which belong to their creators.
 //!
-//! Items are here, their payloads in a ledger on disk. Payloads are numbered, and an item has the
-//! number of its own. What no item points to any more is deleted later.
+//! Item metadata is in the state, while payloads are in an on-disk table. Each item refers to its
+//! payload by number. Unreferenced payloads are deleted later.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -45,22 +45,22 @@ pub use node::{Affiliation, Item, Node, Subscription};
 pub use restore::{Restoration, Restored};
 pub use revision::{Change, Revision, Split, digest};
 
-/// The largest payload that stays in memory, in bytes, as long as it is the newest of its node.
+/// The largest payload, in bytes, that is cached in memory while it is the newest of its node.
 pub const KEPT_MAX: usize = 1024;
 
-/// Whose nodes they are.
+/// The entity that hosts a node.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Host {
-    /// The service of the whole server.
+    /// The server's PubSub service.
     Service,
-    /// The account of this name.
+    /// The PEP service of this account.
     Account(Localpart),
-    /// A chat room, whose only node has its vCard.
+    /// A MUC room, whose only node holds its vCard.
     Room(rooms::Address),
 }
 
 impl Host {
-    /// Whether this is the account of somebody.
+    /// Whether this is the PEP service of `jid`.
     pub fn is_account_of(&self, who: &BareJid, domain: &Domain) -> bool {
         match self {
             Self::Service | Self::Room(_) => false,
@@ -70,7 +70,7 @@ impl Host {
         }
     }
 
-    /// Its address. An IP address can have no service.
+    /// The host's JID. A domain that is an IP address has no PubSub service.
     pub fn jid(&self, domain: &Domain) -> Option<BareJid> {
         match self {
             Self::Service => service(domain),
@@ -80,7 +80,7 @@ impl Host {
     }
 }
 
-/// The address of the service of a server.
+/// The JID of a domain's PubSub service.
 pub fn service(domain: &Domain) -> Option<BareJid> {
     BareJid::parse(&format!("pubsub.{domain}")).ok()
 }
@@ -99,17 +99,17 @@ impl Address {
         Self { host, node }
     }
 
-    /// A node of an account.
+    /// A PEP node.
     pub fn of_account(name: &Localpart, node: &str) -> Self {
         Self::new(Host::Account(name.clone()), node)
     }
 }
 
-/// What a host has.
+/// The storage that a host uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     pub nodes: u64,
-    /// Of all payloads.
+    /// The total size of all payloads.
     pub bytes: u64,
 }
 
@@ -120,7 +120,7 @@ pub struct PubSub {
     last: u64,
     /// Derived from `nodes`.
     usage: OrdMap<Host, Usage>,
-    /// Which nodes name somebody. Derived from `nodes`.
+    /// The nodes that refer to each JID. Derived from `nodes`.
     named: MultiMap<BareJid, Address>,
     meter: metering::Meter,
 }
@@ -130,7 +130,7 @@ impl PubSub {
         self.nodes.get(address)
     }
 
-    /// The nodes of a host after the one with this name, in order. All of them come after "".
+    /// The nodes of a host that sort after `name`, in order. Pass "" for all of them.
     pub fn after<'s>(
         &'s self,
         host: &'s Host,
@@ -146,7 +146,7 @@ impl PubSub {
         own.map(|(address, node)| (&address.node, node))
     }
 
-    /// All nodes, by their addresses.
+    /// All nodes, sorted by address.
     pub fn iter(&self) -> impl Iterator<Item = (&Address, &Arc<Node>)> {
         self.nodes.iter()
     }
@@ -155,8 +155,8 @@ impl PubSub {
         self.usage.get(host).copied().unwrap_or_default()
     }
 
-    /// The nodes in which somebody has an affiliation or a subscription, or has published. Those of
-    /// his own account count only if they name him, too.
+    /// The nodes in which `jid` has an affiliation or a subscription, or has published an item. The
+    /// user's own PEP nodes are included only if they refer to the user in one of these ways.
     pub fn naming<'s>(
         &'s self,
         who: &'s BareJid,
@@ -165,11 +165,11 @@ impl PubSub {
         addresses.filter_map(|address| Some((address, self.nodes.get(address)?)))
     }
 
-    /// The item with the picture of a user: its id is the SHA-1 of the picture (XEP-0084 §3.1).
+    /// The item with a user's avatar. Its ID is the SHA-1 of the image (XEP-0084 §3.1).
     pub fn avatar(&self, user: &Localpart) -> Option<&Arc<Item>> {
         let node = |name| self.get(&Address::of_account(user, name));
         let shown = node(config::AVATAR_METADATA)?.items().last()?;
-        // Who shows none publishes an empty element.
+        // A user disables the avatar by publishing empty metadata.
         let is_none = shown
             .payload
             .as_deref()
@@ -179,13 +179,13 @@ impl PubSub {
         data.filter(|_| is_digest && !is_none)
     }
 
-    /// The vCard of a chat room. Its id has the SHA-1 of each picture in it.
+    /// The vCard of a room. Its ID contains the SHA-1 of each photo in it.
     pub fn vcard_of(&self, room: &rooms::Address) -> Option<&Arc<Item>> {
         let address = Address::new(Host::Room(room.clone()), config::ROOM_VCARD);
         self.get(&address)?.items().last()
     }
 
-    /// The item with the picture of an account or a room.
+    /// The item with the avatar of an account or a room.
     fn picture(&self, host: &Host) -> Option<&Arc<Item>> {
         match host {
             Host::Service => None,
@@ -194,19 +194,19 @@ impl PubSub {
         }
     }
 
-    /// The numbers of all payloads so far. Those that no item has may be gone.
+    /// The range of all payload numbers so far. Unreferenced payloads may have been deleted.
     pub fn payloads(&self) -> Range<u64> {
         1..self.last + 1
     }
 
-    /// The numbers of those payloads that items have, in no order.
+    /// The numbers of the payloads that items refer to, unordered.
     pub fn used_payloads(&self) -> impl Iterator<Item = u64> {
         let items = self.nodes.values().flat_map(|node| node.items());
         items.map(|item| item.number)
     }
 
-    /// Replaces a node, adds or removes it. `touched` are those who may be named from now on, or no
-    /// longer.
+    /// Inserts, replaces or removes a node. `touched` are the JIDs that the node may have started
+    /// or stopped referring to.
     fn put<'p>(
         &mut self,
         address: &Address,

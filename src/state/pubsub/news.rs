@@ -1,4 +1,4 @@
-//! What happened to a node, for those who are subscribed.
+//! Node events from which notifications to subscribers are built.
 
 use std::sync::Arc;
 
@@ -9,30 +9,30 @@ use crate::state::{Event, Output};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     pub address: Address,
-    /// The node as it is after that, or was before its end.
+    /// The node after the change, or before its deletion.
     pub node: Arc<Node>,
     pub news: News,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum News {
-    /// An item with its payload. A node can also say only that something has happened.
+    /// An item with its payload, or `None` for a publication without an item.
     Published(Option<(Arc<Item>, Arc<str>)>),
     Retracted(Vec<Arc<str>>),
     Purged,
     Deleted,
     Configured,
-    /// Somebody has subscribed, or does no longer.
+    /// A subscription was added, changed or removed.
     Subscription {
         jid: Jid,
         subscription: Option<Subscription>,
-        /// Whether he has done it himself.
+        /// Whether the subscriber made the change.
         is_own: bool,
     },
 }
 
 impl Output {
-    /// Adds what happened to a node.
+    /// Adds an event for a node.
     pub(super) fn tell(&mut self, address: &Address, node: &Arc<Node>, news: News) {
         self.events.push(Event::PubSub(Arc::new(Notice {
             address: address.clone(),

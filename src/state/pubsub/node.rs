@@ -1,4 +1,4 @@
-//! A node: its items, who is subscribed to it, and who may do what.
+//! A PubSub node: its items, subscriptions and affiliations.
 
 use std::sync::Arc;
 
@@ -11,12 +11,12 @@ use super::{Fault, Host};
 use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Domain, Jid, Resource};
 
-/// What somebody is to a node (XEP-0060 §4.1).
+/// An entity's affiliation with a node (XEP-0060 §4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Affiliation {
     Owner,
     Publisher,
-    /// He can publish, but not read.
+    /// May publish, but not read.
     PublishOnly,
     Member,
     /// Banned.
@@ -25,39 +25,40 @@ pub enum Affiliation {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Subscription {
-    /// An owner has to agree.
+    /// Awaiting an owner's approval.
     Pending,
     Subscribed,
 }
 
-/// Something published. Its payload is in the ledger.
+/// A published item. Its payload is in the on-disk payload table.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Item {
     pub id: Arc<str>,
-    /// That of the payload. A later item has a higher one.
+    /// The payload's number. Later items have higher numbers.
     pub number: u64,
-    /// The bytes of the payload.
+    /// The payload's size in bytes.
     pub size: u32,
     pub at: Timestamp,
-    /// `None` if it is the account that the node belongs to.
+    /// `None` if the publisher is the account that hosts the node.
     pub publisher: Option<BareJid>,
-    /// The serial of the session that has published it, or 0.
+    /// The serial of the publishing session, or 0.
     pub session: u64,
-    /// The payload of the newest item, if it is small: most notifications need no disk.
+    /// The payload, cached if the item is the newest and small, so that most notifications need no
+    /// disk read.
     pub payload: Option<Arc<str>>,
 }
 
-/// Who is subscribed, so that the clients of a user are together.
+/// A subscriber's JID, split so that the resources of one user sort together.
 type Subscriber = (BareJid, Option<Resource>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
     pub config: Config,
     pub created: Timestamp,
-    /// Without the account that the node belongs to.
+    /// Excludes the account that hosts the node.
     pub(super) affiliations: OrdMap<BareJid, Affiliation>,
     pub(super) subscriptions: OrdMap<Subscriber, Subscription>,
-    /// The newest is the last one.
+    /// Oldest first.
     pub(super) items: Vec<Arc<Item>>,
 }
 
@@ -79,7 +80,7 @@ impl Node {
         self
     }
 
-    /// All items, the oldest first.
+    /// All items, oldest first.
     pub fn items(&self) -> &[Arc<Item>] {
         &self.items
     }
@@ -93,7 +94,7 @@ impl Node {
         self.items.iter().map(|item| u64::from(item.size)).sum()
     }
 
-    /// Without the account that the node belongs to.
+    /// Excludes the account that hosts the node.
     pub fn affiliations(&self) -> impl Iterator<Item = (&BareJid, Affiliation)> {
         self.affiliations.iter().map(|(who, what)| (who, *what))
     }
@@ -102,7 +103,7 @@ impl Node {
         self.affiliations.len()
     }
 
-    /// What somebody is to the node. An account owns its nodes.
+    /// An entity's affiliation with the node. An account owns its PEP nodes.
     pub fn affiliation(&self, host: &Host, who: &BareJid, domain: &Domain) -> Option<Affiliation> {
         match host.is_account_of(who, domain) {
             true => Some(Affiliation::Owner),
@@ -127,7 +128,7 @@ impl Node {
         self.subscriptions.get(&subscriber).copied()
     }
 
-    /// The subscriptions of a user and of his clients.
+    /// The subscriptions of a user's bare JID and full JIDs.
     pub fn subscriptions_of<'n>(
         &'n self,
         who: &'n BareJid,
@@ -142,11 +143,13 @@ impl Node {
         own.any(|(_, how)| how == Subscription::Subscribed)
     }
 
-    /// Whether somebody with this affiliation may subscribe and read. `is_close` says whether he may
-    /// see the presence of the owner, or is in a group of the node, as its access model asks.
+    /// Checks whether an entity with this affiliation may subscribe and read. `has_roster_access`
+    /// says whether it has the presence subscription or roster group that the access model
+    /// requires.
     ///
     /// # Errors
-    /// Why not. [`Fault::SubscribersOnly`]: he may ask an owner.
+    /// Access is denied. With [`Fault::SubscribersOnly`], the entity may request an owner's
+    /// approval.
     pub fn admit(
         &self,
         who: &BareJid,
@@ -182,7 +185,7 @@ impl Node {
         }
     }
 
-    /// Whether the node says anything about somebody.
+    /// Whether the node refers to `entity` as an affiliate, subscriber or publisher.
     pub(super) fn names(&self, who: &BareJid) -> bool {
         self.affiliations.contains_key(who)
             || self.subscriptions_of(who).next().is_some()
@@ -192,7 +195,7 @@ impl Node {
                 .any(|item| item.publisher.as_ref() == Some(who))
     }
 
-    /// Everybody whom it names. Somebody can come more than once.
+    /// All JIDs that the node refers to, possibly with duplicates.
     pub(super) fn named(&self) -> impl Iterator<Item = &BareJid> {
         let subscribers = self.subscriptions.keys().map(|(who, _)| who);
         let publishers = self.items.iter().filter_map(|item| item.publisher.as_ref());
@@ -202,7 +205,7 @@ impl Node {
             .chain(publishers)
     }
 
-    /// Forgets somebody, or gives him his new name.
+    /// Renames all references to a JID, or removes them if `to` is `None`.
     pub(super) fn rename(&mut self, from: &BareJid, to: Option<&BareJid>) {
         if let Some(affiliation) = self.affiliations.remove(from)
             && let Some(to) = to
@@ -230,7 +233,7 @@ impl Node {
     }
 }
 
-/// A node as snapshots have it.
+/// A node's snapshot record.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredNode {
     config: Config,

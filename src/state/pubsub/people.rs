@@ -1,4 +1,4 @@
-//! Who is subscribed to a node, and who may do what with it.
+//! Changes to the subscriptions and affiliations of PubSub nodes.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use crate::state::cleanups::Slice;
 use crate::state::messages::{Handling, Message};
 use crate::state::{Context, Effect, Output, Refusal, Reply};
 
-/// How many owners are asked whether somebody may subscribe.
+/// The maximum number of owners that are asked to approve a subscription.
 const OWNERS_MAX: usize = 100;
-/// The longest question to them, in bytes.
+/// The maximum size of an approval request, in bytes.
 const QUESTION_MAX: usize = 8192;
-/// How many affiliations XMPP clients can give one node, from format 3 on,
+/// From format 3 on, the maximum number of affiliations that XMPP clients can give one node.
 const AFFILIATIONS_MAX: usize = 10_000;
-/// and how many administrators can.
+/// The same limit for administrators.
 const ADMIN_AFFILIATIONS_MAX: usize = 100_000;
 
 impl PubSub {
@@ -158,7 +158,7 @@ impl PubSub {
         Ok(output)
     }
 
-    /// Stores a node whose subscriptions have changed, and tells that.
+    /// Stores a node whose subscriptions have changed, and emits an event for each change.
     fn commit(
         &mut self,
         address: &Address,
@@ -192,14 +192,14 @@ impl PubSub {
         slice.finish(name, output)
     }
 
-    /// What it takes to remove a node, in references of a [`Slice`].
+    /// The cost of removing a node, in references of a [`Slice`].
     fn weight(&self, address: &Address) -> usize {
         let size =
             |node: &Arc<Node>| node.affiliation_count() + node.subscribers() + node.items().len();
         self.get(address).map_or(0, size) / 10
     }
 
-    /// Removes the nodes of an account or a room that is gone.
+    /// Removes the nodes of a deleted account or room.
     pub(super) fn clear(&mut self, host: &Host) {
         for address in self.all_of(host) {
             self.remove(&address);
@@ -231,7 +231,8 @@ impl PubSub {
         nodes.collect()
     }
 
-    /// A node of the service ends with its last owner.
+    /// Renames or removes the references to a user. A node of the service is deleted with its last
+    /// owner.
     fn rename_person(&mut self, from: &BareJid, to: Option<&BareJid>, slice: &mut Slice) -> Output {
         let naming = slice.take(self.named.get(from).cloned(), |address| {
             self.weight(address)
@@ -276,7 +277,7 @@ impl Node {
         }
     }
 
-    /// What a new affiliation means for the subscriptions of somebody (XEP-0060 §8.7.4).
+    /// Updates an entity's subscriptions to match its new affiliation (XEP-0060 §8.7.4).
     fn review(
         &mut self,
         who: &BareJid,
@@ -297,7 +298,7 @@ impl Node {
     }
 }
 
-/// Asks the owners whether somebody may subscribe. Those who are away get the question later.
+/// Asks the owners to approve a subscription. Offline owners get the request as an offline message.
 fn ask(
     cx: &Context,
     address: &Address,
@@ -335,7 +336,7 @@ fn ask(
     })
 }
 
-/// Whoever wants something has an account.
+/// Checks that the requesting client has a local account.
 pub(super) fn check_account(
     cx: &Context,
     by: Option<&Actor>,

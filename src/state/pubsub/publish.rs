@@ -1,4 +1,4 @@
-//! Items come and go.
+//! Creating, configuring and deleting nodes, and publishing and retracting items.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ impl PubSub {
         Ok(Node::clone(node))
     }
 
-    /// The node, if its owner or an administrator wants something of it.
+    /// Returns a copy of the node if the actor is an owner or an administrator.
     pub(super) fn owned(
         &self,
         cx: &Context,
@@ -119,7 +119,8 @@ impl PubSub {
         let mut touched = Vec::new();
         for id in &ids {
             match node.item(id) {
-                // Who may not read the node cannot try which items there are.
+                // Others get the same error for a missing item, so that they cannot probe which
+                // items exist.
                 None if may_all => return Err(Fault::NoItem.into()),
                 Some(item) if may_all || is_own(item) && rank != Some(Affiliation::Outcast) => {
                     touched.extend(item.publisher.clone());
@@ -164,7 +165,7 @@ impl PubSub {
         Ok(output)
     }
 
-    /// Removes a node, and tells it.
+    /// Removes a node and notifies its subscribers.
     pub(super) fn end(&mut self, address: &Address, output: &mut Output) {
         if let Some(node) = self.remove(address)
             && node.config.notifies_delete
@@ -203,7 +204,7 @@ impl PubSub {
 }
 
 impl Node {
-    /// Removes the oldest items, so that no more are left.
+    /// Removes and returns the oldest items beyond `max`.
     pub(super) fn trim(&mut self, most: u32) -> Vec<Arc<Item>> {
         let most = usize::try_from(most).unwrap_or(usize::MAX);
         let beyond = self.items.len().saturating_sub(most);
@@ -211,7 +212,7 @@ impl Node {
     }
 }
 
-/// A payload for the disk.
+/// The write that stores a payload on disk.
 pub(super) fn stored(number: u64, payload: &Arc<str>) -> LedgerPut {
     LedgerPut {
         ledger: Ledger::Payloads,
@@ -221,7 +222,7 @@ pub(super) fn stored(number: u64, payload: &Arc<str>) -> LedgerPut {
     }
 }
 
-/// What somebody is to a node. An administrator counts as an owner.
+/// The actor's affiliation with a node. An administrator counts as an owner.
 pub(super) fn rank(
     cx: &Context,
     address: &Address,
@@ -234,7 +235,7 @@ pub(super) fn rank(
     }
 }
 
-/// Whether a node takes an item (XEP-0060 §4.3, §7.1.3).
+/// Checks that a node accepts an item (XEP-0060 §4.3, §7.1.3).
 fn check(
     config: &Config,
     item: Option<NewItem>,

@@ -1,5 +1,5 @@
-//! Nodes of another server: they come with their configuration and people, and their items with
-//! their old ids and times.
+//! Imports nodes from another server with their configuration, affiliations and subscriptions.
+//! Items keep their IDs and timestamps.
 
 use std::sync::Arc;
 
@@ -14,39 +14,40 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Jid, Localpart};
 use crate::state::{Context, Facts, Output, Question, Refusal};
 
-/// A node of another server, or some of its items.
+/// A node from another server, or some of its items.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restoration {
     pub address: Address,
     pub created: Timestamp,
-    /// What is other than by default.
+    /// The settings that differ from the defaults.
     pub settings: Vec<Setting>,
     pub affiliations: Vec<(BareJid, Affiliation)>,
     pub subscriptions: Vec<(Jid, Subscription)>,
     pub items: Vec<Restored>,
-    /// Whether all this takes the place of what is here. Other items stay.
+    /// Whether the imported data replaces existing data. Items with other IDs are kept.
     pub replaces: bool,
     pub limits: Limits,
 }
 
-/// An item of another server.
+/// An item from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restored {
     pub id: Arc<str>,
-    /// An element as canonical XML, or nothing.
+    /// An element as canonical XML, or empty.
     pub payload: Arc<str>,
     pub at: Timestamp,
     pub publisher: Option<BareJid>,
 }
 
-/// What is known of those whom a restoration names.
+/// Looks up the accounts that an imported node refers to.
 struct People<'f> {
     cx: &'f Context,
     facts: &'f Facts,
 }
 
 impl People<'_> {
-    /// Whoever has no account must not get rights for somebody who takes the name one day.
+    /// JIDs without an account are skipped, so that a later account with that name inherits no
+    /// permissions.
     fn has(&self, who: &BareJid) -> bool {
         let name = who.local_user(&self.cx.domain);
         name.is_some_and(|name| self.facts.user(&name).is_some())
@@ -102,7 +103,7 @@ impl Restoration {
 }
 
 impl PubSub {
-    /// Adds what is missing, so a repetition does no harm.
+    /// Adds only what is missing, so the command is idempotent.
     pub(super) fn take_in(
         &mut self,
         cx: &Context,
@@ -157,8 +158,7 @@ impl PubSub {
 }
 
 impl Node {
-    /// Puts items where they belong by their times. Returns their payloads, with the numbers after
-    /// `last`.
+    /// Inserts imported items in timestamp order. Returns their payloads, numbered after `last`.
     fn take_back(
         &mut self,
         new: &Restoration,

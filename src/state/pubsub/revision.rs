@@ -1,5 +1,5 @@
-//! Changes of items that come by older protocols: bookmarks in private storage, and photos in vCards.
-//! Both are only views of the items.
+//! Item changes made through legacy protocols: bookmarks in private XML storage, and photos in
+//! vCards. Both are only views of PEP items.
 
 use std::sync::Arc;
 
@@ -9,14 +9,14 @@ use sha2::{Digest, Sha256};
 use super::{Address, Config, Host, Limits, NewItem, Node, PubSub, Publication, Setting};
 use crate::state::{Context, Output, Refusal};
 
-/// Changes that belong together. They cannot be refused, for other collections have carried out
-/// theirs already.
+/// A set of related item changes. They cannot be refused, because other collections have already
+/// applied their part of the command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revision {
     pub changes: Vec<Change>,
-    /// The serial of the session that wants them, or 0.
+    /// The serial of the requesting session, or 0.
     pub session: u64,
-    /// What a node that has to be made has other than by default.
+    /// The non-default settings for a node that has to be created.
     pub settings: Vec<Setting>,
     pub limits: Limits,
 }
@@ -26,32 +26,32 @@ pub struct Change {
     /// The name of the node.
     pub node: Arc<str>,
     pub id: Arc<str>,
-    /// The number of the item that was there, if there was one. If there is another one now, the
-    /// change is left out: somebody else was faster.
+    /// The payload number of the item that is being replaced, if there was one. If the item has
+    /// changed concurrently, this change is skipped.
     pub was: Option<u64>,
     /// `None` removes the item.
     pub payload: Option<Arc<str>>,
 }
 
-/// What an account keeps elsewhere, and which of it are items now.
+/// A vCard or private XML element, split into PEP items and the remainder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Split {
-    /// What stays where it is, if anything.
+    /// The remainder that stays in its own collection, if any.
     pub rest: Option<Arc<str>>,
-    /// The digest of what must have been there before. It is known if nobody has asked for the
-    /// change but the server itself, which must not undo anything.
+    /// The digest that the stored value must have. Set if the server itself initiated the change,
+    /// which must not overwrite a concurrent write.
     pub was: Option<[u8; 32]>,
     pub revision: Arc<Revision>,
 }
 
 impl Split {
-    /// Whether only items change, and what stays where it is was the same before.
+    /// Whether only items change and the remainder equals the stored value.
     pub fn keeps_rest(&self) -> bool {
         let rest = self.rest.as_deref().map(digest);
         rest.is_some() && rest == self.was
     }
 
-    /// Whether what is there is still what the change is based on.
+    /// Whether the stored value is still the one that the change is based on.
     pub fn is_current(&self, stored: Option<&Arc<str>>) -> bool {
         let is_it = |was| stored.is_some_and(|text| digest(text) == was);
         self.was.is_none_or(is_it)
@@ -72,7 +72,8 @@ impl PubSub {
         self.clone().publish(cx, new).map(drop)
     }
 
-    /// `overrules` makes the changes whatever the account has published or set in the nodes.
+    /// With `overrules`, the changes override whatever the account has published or configured in
+    /// the nodes.
     pub(super) fn revise(
         &mut self,
         cx: &Context,
@@ -100,7 +101,7 @@ impl PubSub {
                             id: Arc::clone(&change.id),
                             payload: Arc::clone(payload),
                         };
-                        // What is too much is left out, like what comes too late.
+                        // An item that exceeds a limit is skipped, like one that conflicts.
                         let _ = draft.add(cx, item, (None, new.session), &new.limits);
                     }
                     None => draft.remove(&change.id),

@@ -63,7 +63,7 @@ fn news(applied: &Applied) -> Vec<&News> {
     notices.collect()
 }
 
-/// Ann's node of the service.
+/// Creates a node of the service that Ann owns.
 fn service_node(world: &mut World, settings: Vec<Setting>) -> Address {
     let address = Address::new(Host::Service, "tea");
     let creation = Creation {
@@ -311,14 +311,14 @@ fn a_node_of_another_server_comes_with_its_past_and_only_once() {
     assert_eq!(
         node.affiliations().count(),
         1,
-        "who has no account gets no rights"
+        "a JID without an account gets no affiliation"
     );
     assert_eq!(node.subscribers(), 1);
 }
 
 type Named = Vec<(BareJid, Vec<Address>)>;
 
-/// What is derived must be what the records would give again.
+/// The derived indexes, which must be the same after restoring a snapshot.
 fn derived(all: &PubSub) -> (Vec<(Host, Usage)>, Named) {
     let usage = all.usage.iter().map(|(host, usage)| (host.clone(), *usage));
     let names: BTreeSet<_> = all.nodes.values().flat_map(|node| node.named()).collect();

@@ -1,4 +1,4 @@
-//! Who pays for the parts of a shared object: a room or a pubsub node.
+//! Tracks which account is charged for each part of a shared object: a room or a PubSub node.
 //!
 //! Several accounts write to such an object, and its owners change. Each part is therefore charged
 //! to the account that wrote it until it is removed. Handing an object over neither frees the

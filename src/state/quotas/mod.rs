@@ -173,12 +173,12 @@ impl State {
     }
 }
 
-/// The total length of some texts, in bytes.
+/// The total length of some strings, in bytes.
 pub(super) fn text_bytes<'t>(texts: impl IntoIterator<Item = &'t str>) -> u64 {
     texts.into_iter().map(|text| text.len() as u64).sum()
 }
 
-/// The total cost of a list of short texts such as group names, each of which is an allocation.
+/// The total cost of a list of short strings such as group names, each of which is an allocation.
 pub(super) fn list_bytes(texts: &[Box<str>]) -> u64 {
     const ELEMENT_OVERHEAD: u64 = 16;
     text_bytes(texts.iter().map(AsRef::as_ref)) + ELEMENT_OVERHEAD * texts.len() as u64

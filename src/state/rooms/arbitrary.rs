@@ -16,7 +16,7 @@ fn user() -> impl Strategy<Value = BareJid> {
         .prop_map(|name| BareJid::parse(&format!("{name}@example.org")).unwrap())
 }
 
-/// Most often that of an early session, so that it exists.
+/// Usually the serial of an early session, so that the session exists.
 fn serial() -> impl Strategy<Value = u64> {
     prop_oneof![3 => 2..8_u64, 1 => 1..60_u64]
 }

@@ -1,5 +1,5 @@
-//! Rooms as a part of the replicated state: what a command asks of the others, what follows from
-//! their changes, and how rooms are stored.
+//! The [`Collection`] implementation for rooms: lookups, effects of other collections, and snapshot
+//! records.
 
 use std::sync::Arc;
 
@@ -252,7 +252,8 @@ impl Collection for Rooms {
                 keep,
             } => {
                 if let Some(mut room) = self.copy(&address) {
-                    // From format 3 on it can be older than the history, which stays sorted.
+                    // From format 3 on, an imported message can be older than the history, which
+                    // must stay sorted.
                     let times = room.history.iter().rev().map(|other| other.at);
                     let count = times
                         .take_while(|at| cx.format >= 3 && *at > message.at)

@@ -1,4 +1,4 @@
-//! Creating a room, or replacing what its owners decide.
+//! Creates a room, or replaces its settings and affiliations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,13 +17,13 @@ use crate::state::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
 use crate::state::difference::difference;
 use crate::state::{Context, Effect, Facts, Output, Question, Refusal};
 
-/// One line in the affiliations of a [`Definition`].
+/// One entry in the affiliations of a [`Definition`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AffiliationEntry {
     pub affiliation: Affiliation,
     pub name: UserOrGroup,
-    /// Whether it is an error to name the same one again. It is in lists of users, but not in lists
-    /// of groups.
+    /// Whether a duplicate of this entry is an error. That is the case in lists of users, but not
+    /// in lists of groups.
     pub once: bool,
 }
 
@@ -37,21 +37,21 @@ pub struct Definition {
     pub permitted: bool,
     pub settings: Settings,
     pub subject: Option<Box<str>>,
-    /// `None`: now, or what is stored.
+    /// `None` keeps the stored time, or uses the current time for a new room.
     pub created: Option<Timestamp>,
-    /// `None`: now.
+    /// `None` uses the current time.
     pub modified: Option<Timestamp>,
-    /// Owners, admins, members, outcasts; of each first the users, then the groups. If somebody is
-    /// named twice, the last one counts.
+    /// Owners, admins, members and outcasts, each with users before groups. Of duplicates, the last
+    /// entry wins.
     pub affiliations: Vec<AffiliationEntry>,
-    /// Whether those with a new affiliation are invited.
+    /// Whether to invite the users who get a new affiliation.
     pub invite: bool,
-    /// What only the room's former server can know.
+    /// Only set for a room that is imported from another server.
     #[serde(with = "Since::<2>")]
     pub past: Option<Past>,
 }
 
-/// What a room has of its life on another server.
+/// State that an imported room brings from its previous server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Past {
     /// When the subject was set, and by whom.
@@ -90,7 +90,7 @@ impl Definition {
         }
     }
 
-    /// Has the service created if it is missing and may be.
+    /// Returns the effect that creates the service, if it is missing and may be created.
     fn service(&self, facts: &Facts) -> Result<Option<Effect>, Refusal> {
         let service = &self.address.service;
         match &self.service {
@@ -105,7 +105,7 @@ impl Definition {
     }
 }
 
-/// Affiliations before a change, of everybody who had one or has one now.
+/// The affiliations before a change, for everyone who has one before or after it.
 type Before = BTreeMap<Affiliate, Option<Affiliation>>;
 
 impl Rooms {
@@ -187,7 +187,7 @@ fn replace_affiliations(
 ) -> Result<Before, Refusal> {
     let old = room.affiliations.in_order().into_iter();
     let mut before: Before = old.map(|(who, what)| (who.clone(), Some(what))).collect();
-    // Only the last mention counts. Otherwise somebody who is named twice would lose the place in
+    // Only the last entry counts. Otherwise a user who is listed twice would lose their position in
     // the list.
     let last: BTreeMap<Affiliate, Affiliation> = affiliates.iter().cloned().collect();
     for who in before.keys().filter(|who| !last.contains_key(*who)) {
@@ -208,8 +208,8 @@ fn replace_affiliations(
     Ok(before)
 }
 
-/// Invites those with a new affiliation, except outcasts. The first owner of a new room has created
-/// it.
+/// Invites the users with a new affiliation, except outcasts and the first owner of a new room, who
+/// is its creator.
 fn invitations(
     cx: &Context,
     address: &Address,

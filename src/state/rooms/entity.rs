@@ -1,7 +1,7 @@
-//! Users and groups as clients name them.
+//! References to users and groups in requests.
 //!
-//! The API takes JIDs, usernames and group names in the same place. Only the state knows which
-//! groups there are.
+//! The API accepts JIDs, usernames and group names in the same parameter. Only the state knows
+//! which groups exist.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,7 +9,7 @@ use crate::base::jid::{BareJid, Jid};
 use crate::state::affiliations::Affiliate;
 use crate::state::{Facts, Question, Refusal};
 
-/// A user or group, read as far as possible without knowing the groups.
+/// A user or group, parsed as far as possible without knowing which groups exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum UserOrGroup {
     /// A user or service.
@@ -20,7 +20,7 @@ pub enum UserOrGroup {
     Either(String, Option<BareJid>),
 }
 
-/// What a [`UserOrGroup`] stands for.
+/// A resolved [`UserOrGroup`].
 pub(super) enum Entity {
     Jid(Jid),
     Group(String),
@@ -34,7 +34,7 @@ impl UserOrGroup {
         }
     }
 
-    /// The privacy lists of the user, if it is one, as they apply to `who`.
+    /// For a user, the lookup of their privacy lists as they apply to `sender`.
     pub(super) fn blocks(&self, who: &Jid) -> Option<Question> {
         let by = match self {
             Self::Jid(jid) => &jid.bare,
@@ -56,7 +56,7 @@ impl UserOrGroup {
         }
     }
 
-    /// Whom it stands for in a list of affiliations.
+    /// Resolves it to an entry for an affiliation list.
     pub(super) fn affiliate(&self, facts: &Facts) -> Result<Affiliate, Refusal> {
         Ok(match self.resolve(facts)? {
             Entity::Jid(jid) => Affiliate::User(jid.into_bare()),
@@ -65,7 +65,7 @@ impl UserOrGroup {
     }
 }
 
-/// Everybody in a group.
+/// The JIDs of a group's members and admins.
 pub(super) fn people(facts: &Facts, group: &str) -> impl Iterator<Item = Jid> {
     let people = facts
         .group(group)

@@ -1,11 +1,11 @@
-//! What a room forgets of somebody whose messages are erased.
+//! Removes erased messages from a room's history and subject.
 
 use super::{RoomEvent, Rooms};
 use crate::state::Output;
 use crate::state::messages::Place;
 
 impl Rooms {
-    /// Forgets a message that the room has at this place.
+    /// Removes a message from the history or the subject of its room.
     pub(super) fn forget(&mut self, message: u64, place: &Place) -> Output {
         let (Place::History(address) | Place::Subject(address, _)) = place else {
             return Output::default();

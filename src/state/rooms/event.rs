@@ -1,4 +1,4 @@
-//! What happens in a room, for its occupants.
+//! Room events that are delivered to occupants.
 
 use std::sync::Arc;
 
@@ -15,37 +15,37 @@ use crate::state::affiliations::Affiliation;
 pub enum LeaveReason {
     /// The client left, or its session ended.
     Left,
-    /// The node with the client's connection is gone (status 333).
+    /// The node with the client's connection is down (status 333).
     NodeGone,
-    /// A moderator removed the occupant (status 307).
+    /// A moderator kicked the occupant (status 307).
     Kicked,
     /// Status 301.
     Banned,
-    /// The affiliation was removed, and the room is for members only (status 321).
+    /// The affiliation was removed in a members-only room (status 321).
     NoLongerMember,
-    /// The room is now for members only (status 322).
+    /// The room became members-only (status 322).
     MembersOnly,
 }
 
-/// Who brought something about in a room, and why.
+/// Who caused a room event, and why.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Cause {
     /// The nickname of the occupant who did it.
     pub actor: Option<Resource>,
     /// Shared by all events of a change.
     pub reason: Option<Arc<str>>,
-    /// The room that takes the place of a destroyed one.
+    /// The alternate venue for a destroyed room.
     pub alternative: Option<BareJid>,
     /// The password of that room.
     pub password: Option<Password>,
 }
 
-/// How much of what was said a client wants to get when it enters (XEP-0045 §7.2.13).
+/// The discussion history that a client requests when it joins (XEP-0045 §7.2.13).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryRequest {
-    /// The most messages.
+    /// The maximum number of messages.
     pub most: u32,
-    /// Nothing before that.
+    /// No messages older than this.
     pub since: Timestamp,
 }
 
@@ -61,30 +61,30 @@ impl Default for HistoryRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RoomEvent {
     Created,
-    /// The room is gone. These were inside.
+    /// The room was destroyed, with these occupants in it.
     Destroyed(Vec<Arc<Occupant>>),
     /// `None`: the subject was removed. What an occupant sets is a [`RoomEvent::Message`].
     SubjectChanged(Option<Box<str>>),
-    /// The room has other settings than these.
+    /// The settings changed. Holds the previous ones.
     Configured(Arc<Settings>),
     PictureChanged,
-    /// Who was inside already has joined again, and has to be told everything anew.
+    /// An occupant joined, or rejoined and must be sent the room's full state again.
     Entered {
         occupant: Arc<Occupant>,
         history: HistoryRequest,
-        /// It got the nickname that is reserved for it, not the one that it wanted (status 210).
+        /// The occupant got their reserved nickname instead of the requested one (status 210).
         is_renamed: bool,
     },
-    /// The occupant has the affiliation that led to this. The presence of one that has left by itself
-    /// is what it said last.
+    /// The occupant has the affiliation that caused the removal. After a voluntary exit, it has the
+    /// content of the unavailable presence.
     Left(Arc<Occupant>, LeaveReason),
-    /// The occupant has another affiliation, role or presence.
+    /// The occupant's affiliation, role or presence changed.
     Changed(Arc<Occupant>),
     NickChanged {
         before: Arc<Occupant>,
         after: Arc<Occupant>,
     },
-    /// Users who are not inside have another affiliation.
+    /// The affiliation of a user who is not in the room changed.
     AffiliationChanged(BareJid, Option<Affiliation>),
     /// A moderator has removed a message. This is the room's notice, with its number in the archive.
     Moderated {
@@ -95,7 +95,7 @@ pub enum RoomEvent {
     Message {
         message: Arc<GroupchatMessage>,
         stanza: Arc<str>,
-        /// No archive has it.
+        /// The message is not archived.
         is_transient: bool,
     },
 }

@@ -11,7 +11,7 @@ use super::{Rooms, invite};
 use crate::state::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
 use crate::state::{Context, Facts, Output, Refusal};
 
-/// Grants an affiliation to all of some users and groups, or to none.
+/// Grants an affiliation to several users and groups atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Grant {
     pub address: Address,
@@ -19,7 +19,7 @@ pub struct Grant {
     pub names: Vec<UserOrGroup>,
     /// Whether all others lose the affiliation.
     pub replace: bool,
-    /// Whether those who did not have it are invited.
+    /// Whether to invite those who did not have it before.
     pub invite: bool,
 }
 
@@ -93,7 +93,8 @@ fn revoke_others(room: &mut Room, affiliation: Affiliation, kept: &[Affiliate]) 
     others
 }
 
-/// A room that had an owner keeps one.
+/// Checks that a room that had an owner still has one, and that it does not have too many
+/// affiliations.
 pub(super) fn check(room: &Room, owners_before: usize) -> Result<(), Refusal> {
     if owners_before > 0 && room.affiliations.owners() == 0 {
         return Err(Refusal::LastOwner);

@@ -1,4 +1,4 @@
-//! What it means for occupants that somebody joins or leaves a group, or that a group is renamed.
+//! Updates occupants when a user joins or leaves a group, or when a group is renamed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ impl Rooms {
         self.rename(&from, Some(&to), &mut Slice::unlimited())
     }
 
-    /// These sessions belong to users who have joined or left a group.
+    /// Updates the occupants whose users joined or left a group. They are given by session serial.
     pub(super) fn regroup(&mut self, group: &Arc<str>, joined: &[u64], left: &[u64]) -> Output {
         let joined = joined.iter().map(|serial| (*serial, true));
         let left = left.iter().map(|serial| (*serial, false));

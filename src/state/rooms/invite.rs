@@ -15,16 +15,17 @@ use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::messages::{Handling, Message};
 use crate::state::{Context, Effect, Facts, Output, Refusal};
 
-/// How many people can be invited at once.
+/// The maximum number of users that can be invited at once.
 pub const INVITATIONS_MAX: usize = 10_000;
-/// How many invitations the rooms of one bulk request can send, from format 3 on.
+/// From format 3 on, the maximum number of invitations that the rooms of one bulk request can send.
 pub const BULK_INVITATIONS_MAX: usize = 250_000;
-/// How many bytes the invitations to one room can have, from format 3 on. Both limits are beyond the
-/// budget, and matter if a group has grown since that was checked.
+/// From format 3 on, the maximum total size of the invitations to one room. Both limits exceed the
+/// budget, and only matter if a group has grown since the budget was checked.
 const BYTES_MAX: usize = 128 << 20;
 
 impl Rooms {
-    /// Invites users, and everybody in groups, each once. Who blocks the inviter hears nothing.
+    /// Invites users and the members of groups, each once. A directly named user who blocks the
+    /// inviter is skipped.
     pub(super) fn invite(
         &mut self,
         cx: &Context,
@@ -63,7 +64,7 @@ impl Rooms {
     }
 }
 
-/// Whoever is invited to a room for members becomes one (XEP-0045 §9.5).
+/// Makes the invitees of a members-only room members (XEP-0045 §9.5).
 fn admit(room: &mut Room, invited: BTreeSet<Jid>) -> Vec<Affiliate> {
     let invited = invited.into_iter().map(|jid| Affiliate::User(jid.bare));
     let new = invited.filter(|who| room.affiliations.of(who).is_none());
@@ -74,8 +75,8 @@ fn admit(room: &mut Room, invited: BTreeSet<Jid>) -> Vec<Affiliate> {
     new
 }
 
-/// Only admins can invite to a room for members, unless its owners allow it to everybody (XEP-0045
-/// §7.8.2).
+/// Only admins and owners can invite to a members-only room, unless it allows all occupants to
+/// (XEP-0045 §7.8.2).
 fn check_inviter(room: &Room, serial: u64) -> Result<(), Refusal> {
     let inviter = room.occupant(serial).ok_or(Refusal::NotAnOccupant)?;
     let is_admin = matches!(
@@ -89,7 +90,7 @@ fn check_inviter(room: &Room, serial: u64) -> Result<(), Refusal> {
     }
 }
 
-/// Invites those who were granted an affiliation, and tells them which.
+/// Invites those who were granted an affiliation, naming it in the reason.
 pub(super) fn affiliated<'a>(
     cx: &Context,
     address: &Address,
@@ -109,7 +110,8 @@ pub(super) fn affiliated<'a>(
     invitations(cx, address, room, to, Some(&reason), None)
 }
 
-/// Sends a message of the room to a user, unless he blocks the room. Format 1 does not ask for that.
+/// Sends a message from the room to a user, unless the user blocks the room. Format 1 does not
+/// check that.
 pub(super) fn offer(cx: &Context, message: Message) -> Effect {
     let message = Arc::new(message);
     match cx.format {

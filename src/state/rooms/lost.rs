@@ -1,7 +1,7 @@
-//! Occupants that were lost with their node.
+//! Occupants whose sessions were lost when their node went down.
 //!
-//! Most clients come back at another node within seconds. So the others are told that somebody has
-//! left only if he stays away. Until then his nickname is kept for him.
+//! Most clients reconnect to another node within seconds, so a departure is only announced after a
+//! grace period. Until then the nickname stays reserved.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::{BareJid, Resource};
 use crate::state::{Output, Refusal};
 
-/// Of how many occupants the others are told in one log entry.
+/// The maximum number of departures announced in one log entry.
 const TOGETHER: usize = 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Lost {
 pub type AllLost = OrdMap<Address, OrdMap<Resource, Arc<Lost>>>;
 
 impl Rooms {
-    /// Whether anybody could tell that this occupant has left the room.
+    /// Whether other occupants would notice that this one has left.
     pub(super) fn is_missed(room: &Room, occupant: &Occupant) -> bool {
         !room.occupants.is_empty() && room.named(&occupant.nick).next().is_none()
     }
@@ -40,7 +40,7 @@ impl Rooms {
         in_room.insert(nick, Arc::new(lost));
     }
 
-    /// Checks that nobody takes the nickname of somebody else who may come back.
+    /// Checks that the nickname is not reserved for another user's lost occupant.
     pub(super) fn check_lost(&self, address: &Address, occupant: &Occupant) -> Result<(), Refusal> {
         let lost = self.lost.get(address);
         let lost = lost.and_then(|lost| lost.get(&occupant.nick));
@@ -52,7 +52,7 @@ impl Rooms {
         }
     }
 
-    /// Somebody has come back, or nobody has to be told that he has left.
+    /// Drops a lost occupant who has rejoined, or whose departure needs no further announcement.
     pub(super) fn forget_lost(&mut self, address: &Address, nick: &Resource) {
         if let Some(in_room) = self.lost.get_mut(address) {
             in_room.remove(nick);
@@ -62,18 +62,18 @@ impl Rooms {
         }
     }
 
-    /// Since when the first of them is away.
+    /// The earliest time at which one of the lost occupants was lost.
     pub fn lost_since(&self) -> Option<Timestamp> {
         let all = self.lost.values().flat_map(OrdMap::values);
         all.map(|lost| lost.since).min()
     }
 
-    /// Tells the others of some who are away since before this time.
+    /// Announces the departure of a batch of occupants that were lost before this time.
     pub(super) fn give_up(&mut self, before: Timestamp) -> Output {
         self.say_left(TOGETHER, |lost| lost.since < before)
     }
 
-    /// The account of this user is gone, or has another name.
+    /// Announces the departure of the lost occupants of a deleted or renamed account.
     pub(super) fn give_up_user(&mut self, user: &BareJid) -> Output {
         self.say_left(usize::MAX, |lost| lost.occupant.session.bare == *user)
     }

@@ -1,6 +1,7 @@
-//! Chat rooms (XEP-0045), with their affiliations, occupants and history.
+//! Multi-user chat rooms (MUC, XEP-0045), with their affiliations, occupants and history.
 //!
-//! A room belongs to no node: all of them know who is inside and what was said, in one order.
+//! A room is not owned by any node: all nodes know its occupants and see its messages in the same
+//! order.
 
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
@@ -53,29 +54,30 @@ pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
 pub use settings::{AllowPm, Password, Role, Settings};
 
-/// How many rooms there can be.
+/// The maximum number of rooms.
 pub const ROOMS_MAX: usize = 1_000_000;
-/// Of how many people outside one change is told to the occupants.
+/// The maximum number of affiliation changes of non-occupants that one command announces to the
+/// occupants.
 pub const OUTSIDERS_TOLD: usize = 100;
-/// How many names of destroyed rooms can be retired.
+/// The maximum number of retired room names.
 pub const RETIRED_MAX: usize = 100_000;
 
-/// If both are missing, a refusal names the service and not the room.
+/// Room commands. If both the service and the room are missing, the refusal names the service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Creates a room, or replaces what its owners decide.
+    /// Creates a room, or replaces its settings and affiliations.
     Define(Box<Definition>),
-    /// The same for many rooms. Some may be refused.
+    /// Like [`Command::Define`] for many rooms, each of which may be refused individually.
     DefineEach(Vec<Definition>),
-    /// Destroys a room with everybody inside.
+    /// Destroys a room and removes its occupants.
     Destroy {
         address: Address,
-        /// Whether nobody can use its name again.
+        /// Whether to prevent the name from being used again.
         retire: bool,
-        /// The owner who wants that; `None` for administrators of the server.
+        /// The requesting owner, or `None` for a server administrator.
         by: Option<BareJid>,
         reason: Option<Box<str>>,
-        /// A room for those who were inside.
+        /// An alternate venue for the occupants.
         alternative: Option<BareJid>,
         /// The password of that room.
         #[serde(with = "Since::<2>")]
@@ -84,16 +86,16 @@ pub enum Command {
     Grant(Grant),
     Revoke {
         address: Address,
-        /// The affiliation that is revoked; another one is an error.
+        /// The affiliation to revoke. It is an error if the user or group has a different one.
         affiliation: Affiliation,
         name: UserOrGroup,
     },
-    /// Invites users, and everybody in groups, each once.
+    /// Invites users and the members of groups, each once.
     Invite {
         address: Address,
         names: Vec<UserOrGroup>,
         reason: Option<String>,
-        /// The occupant who invites, with the serial of the session; `None` for the API.
+        /// The inviting occupant and the serial of their session, or `None` for the API.
         by: Option<(Jid, u64)>,
     },
     Enter {
@@ -104,7 +106,7 @@ pub enum Command {
         address: Address,
         /// The serial of the session.
         serial: u64,
-        /// What the client says to the others. See [`Occupant::presence`].
+        /// The content of the client's unavailable presence. See [`Occupant::presence`].
         #[serde(with = "Since::<2>")]
         farewell: Arc<str>,
     },
@@ -120,27 +122,27 @@ pub enum Command {
     /// An owner changes the settings.
     Configure {
         address: Address,
-        /// `None` for administrators of the server.
+        /// `None` for a server administrator.
         by: Option<BareJid>,
         settings: Box<Settings>,
     },
-    /// Ends rooms that have waited for lost occupants since before this time.
+    /// Destroys rooms that have been waiting for lost occupants since before this time.
     Expire(Timestamp),
-    /// An administrator of the server gives occupants another role, or removes them.
+    /// A server administrator changes the role of occupants, or kicks them.
     SetRole {
         address: Address,
         nicks: Vec<Resource>,
         role: Option<Role>,
         reason: Option<Box<str>>,
     },
-    /// Nobody can use these addresses, unless there are rooms already.
+    /// Prevents these addresses from being used, except those of existing rooms.
     #[serde(serialize_with = "Since::<2>::variant")]
     Retire(Vec<Address>),
-    /// Tells the others of occupants that were lost with their node before this time, and did not come
-    /// back.
+    /// Announces the departure of occupants who were lost with their node before this time and have
+    /// not rejoined.
     #[serde(serialize_with = "Since::<2>::variant")]
     GiveUp(Timestamp),
-    /// An owner gives the room another vCard, or removes it.
+    /// An owner replaces or removes the room's vCard.
     #[serde(serialize_with = "Since::<2>::variant")]
     SetVcard(NewVcard),
 }
@@ -149,24 +151,23 @@ pub enum Command {
 pub struct NewVcard {
     pub address: Address,
     pub by: BareJid,
-    /// The vCard is an item of PubSub, so that it is on disk.
+    /// The vCard is stored as a PubSub item, so that it is on disk.
     pub revision: Arc<Revision>,
 }
 
-/// All rooms.
 #[derive(Clone, Debug, Default)]
 pub struct Rooms {
     services: TrackedMap<Domain, OrdMap<Localpart, Arc<Room>>>,
     /// Addresses of destroyed rooms that cannot be used again.
     retired: OrdSet<Address>,
     lost: lost::AllLost,
-    /// How many rooms there are. Derived, like the indexes below.
+    /// The number of rooms. Derived, like the indexes below.
     count: usize,
-    /// How many have occupants.
+    /// The number of rooms with occupants.
     occupied: usize,
     by_affiliate: MultiMap<Affiliate, Address>,
     by_session: MultiMap<u64, Address>,
-    /// Rooms that wait for lost occupants, the oldest first.
+    /// Rooms that are waiting for lost occupants, oldest first.
     abandoned: OrdSet<(Timestamp, Address)>,
     meter: metering::Meter,
 }
@@ -176,7 +177,6 @@ impl Rooms {
         self.services.get(service)?.get(room)
     }
 
-    /// All rooms.
     pub fn iter(&self) -> impl Iterator<Item = (Address, &Arc<Room>)> {
         self.services.iter().flat_map(|(service, rooms)| {
             rooms.iter().map(|(name, room)| {
@@ -189,7 +189,7 @@ impl Rooms {
         })
     }
 
-    /// The rooms of a service after `room`, by name.
+    /// The rooms of a service after `room`, sorted by name.
     pub fn after(
         &self,
         service: &str,
@@ -200,7 +200,7 @@ impl Rooms {
         rooms.flat_map(move |rooms| rooms.range::<_, Localpart>((from, Bound::Unbounded)))
     }
 
-    /// The rooms of a service whose names begin with `prefix`, after the name `after`.
+    /// The rooms of a service whose names start with `prefix` and sort after `after`.
     pub fn beginning<'s>(
         &'s self,
         service: &str,
@@ -216,7 +216,7 @@ impl Rooms {
         self.count
     }
 
-    /// The rooms in which somebody has an affiliation.
+    /// The rooms in which a user or group has an affiliation.
     pub fn of<'a>(
         &'a self,
         who: &'a Affiliate,
@@ -233,18 +233,18 @@ impl Rooms {
         self.by_session.get(serial)
     }
 
-    /// How many rooms have occupants.
+    /// The number of rooms with occupants.
     pub fn occupied(&self) -> usize {
         self.occupied
     }
 
-    /// A copy of a room, to be changed and given to [`Rooms::insert`]. It costs little.
+    /// A cheap copy of a room, to be changed and passed to [`Rooms::insert`].
     fn copy(&self, address: &Address) -> Option<Room> {
         let room = self.get(&address.service, &address.room)?;
         Some(Room::clone(room))
     }
 
-    /// Like [`Rooms::copy`], or what is missing.
+    /// Like [`Rooms::copy`], but fails if the service or the room is missing.
     fn find(&self, facts: &Facts, address: &Address) -> Result<Room, Refusal> {
         if !facts.has_service(&address.service) {
             return Err(Refusal::ServiceNotFound(address.service.to_string()));
@@ -298,12 +298,13 @@ impl Rooms {
         }
     }
 
-    /// Since when the first of those rooms waits whose occupants were lost with their node.
+    /// The earliest time since which a room has been waiting for occupants that were lost with
+    /// their node.
     pub fn abandoned(&self) -> Option<Timestamp> {
         self.abandoned.get_min().map(|(since, _)| *since)
     }
 
-    /// Removes a room with everybody inside.
+    /// Removes a room and its occupants.
     fn end(&mut self, address: &Address, cause: Cause) -> Output {
         let Some(room) = self.remove(address) else {
             return Output::default();
@@ -330,7 +331,7 @@ impl Rooms {
         }))
     }
 
-    /// The events of a room, which is as it is now.
+    /// Emits events with the current state of a room.
     fn events(&self, address: &Address, events: impl IntoIterator<Item = RoomEvent>) -> Output {
         let mut output = Output::default();
         self.tell(address, events, &Cause::default(), &mut output);
@@ -356,9 +357,9 @@ impl Rooms {
         }
     }
 
-    /// Stores a changed room, and lets new affiliations and settings take effect on its occupants.
-    /// `affiliates` are those whose affiliation may have changed, `events` what has happened
-    /// before.
+    /// Stores a changed room and applies its new affiliations and settings to the occupants.
+    /// `affiliates` are those whose affiliation may have changed, and `events` are the events so
+    /// far.
     fn commit(
         &mut self,
         address: &Address,
@@ -422,12 +423,12 @@ impl Rooms {
         Ok(Output::default())
     }
 
-    /// The addresses that nobody can use any more.
+    /// The addresses that cannot be used again.
     pub fn retired(&self) -> impl Iterator<Item = &Address> {
         self.retired.iter()
     }
 
-    /// Whether nobody can use this address any more.
+    /// Whether this address cannot be used again.
     pub fn is_retired(&self, address: &Address) -> bool {
         self.retired.contains(address)
     }
@@ -455,7 +456,7 @@ impl Rooms {
     }
 
     /// Renames or removes a user or group in all affiliations. Rooms that lose their last owner get
-    /// another one.
+    /// a new one.
     fn rename(&mut self, from: &Affiliate, to: Option<&Affiliate>, slice: &mut Slice) -> Output {
         let mut output = match from {
             Affiliate::User(user) => self.give_up_user(user),
@@ -514,10 +515,10 @@ impl Rooms {
     }
 }
 
-/// The new affiliations of users who are not inside (XEP-0045 §9, §10).
+/// Events for the changed affiliations of users who are not in the room (XEP-0045 §9, §10).
 fn outsiders(old: &Room, new: &Room, changed: &[Affiliate]) -> Vec<RoomEvent> {
     if old.iter().next().is_none() {
-        return Vec::new(); // nobody is told
+        return Vec::new(); // no occupants to notify
     }
     let inside: BTreeSet<&BareJid> = old.iter().map(|one| &one.session.bare).collect();
     let changed: BTreeSet<&Affiliate> = changed.iter().collect();

@@ -1,4 +1,4 @@
-//! What occupants and owners change in their room: roles, affiliations and settings (XEP-0045 §8 to
+//! Moderator, admin and owner use cases: changing roles, affiliations and settings (XEP-0045 §8 to
 //! §10).
 
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::difference::difference;
 use crate::state::{Context, Facts, Output, Refusal};
 
-/// One change that an occupant asks for.
+/// One change that an occupant requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub what: NewRank,
@@ -28,11 +28,11 @@ pub enum NewRank {
     /// `None` removes the occupant from the room.
     Role(Resource, Option<Role>),
     Affiliation(BareJid, Option<Affiliation>),
-    /// Reserves a nickname for a user with an affiliation, or takes it away.
+    /// Reserves a nickname for a user with an affiliation, or releases it.
     Nickname(BareJid, Option<Resource>),
 }
 
-/// How much an affiliation is worth against others.
+/// Orders affiliations by privilege.
 fn rank(affiliation: Option<Affiliation>) -> u8 {
     match affiliation {
         Some(Affiliation::Owner) => 3,
@@ -43,7 +43,7 @@ fn rank(affiliation: Option<Affiliation>) -> u8 {
 }
 
 impl Rooms {
-    /// Carries out all changes, or none.
+    /// Applies all changes atomically.
     pub(super) fn moderate(
         &mut self,
         cx: &Context,
@@ -101,7 +101,7 @@ impl Rooms {
         Ok(output)
     }
 
-    /// An owner changes the settings. That opens a new room to others.
+    /// An owner changes the settings, which also unlocks a new room.
     pub(super) fn configure(
         &mut self,
         cx: &Context,
@@ -133,7 +133,7 @@ impl Rooms {
         Ok(output)
     }
 
-    /// An administrator of the server gives occupants another role, or removes them.
+    /// A server administrator changes the role of occupants, or kicks them.
     pub(super) fn set_roles(
         &mut self,
         cx: &Context,
@@ -164,7 +164,7 @@ impl Rooms {
         Ok(output)
     }
 
-    /// The room, if this user owns it.
+    /// Returns a copy of the room if this user owns it.
     pub(super) fn owned(
         &self,
         facts: &Facts,
@@ -179,7 +179,7 @@ impl Rooms {
     }
 }
 
-/// Invites those who can enter a room for members from now on (§9.5).
+/// Invites the users who gained access to a members-only room (§9.5).
 fn welcome(
     cx: &Context,
     address: &Address,
@@ -205,13 +205,13 @@ fn welcome(
     Ok(output)
 }
 
-/// Whether an occupant has this role already, so that nothing changes. Format 1 refuses it to owners
-/// and admins.
+/// Whether an occupant already has this role, so that the change is a no-op. In format 1, such a
+/// request is refused for owners and admins.
 fn has_role(cx: &Context, occupant: &Occupant, role: Option<Role>) -> bool {
     cx.format >= 2 && role == Some(occupant.role)
 }
 
-/// Gives everybody with a nickname another role, or removes them.
+/// Changes the role of all occupants with a nickname, or kicks them.
 fn set_role(
     cx: &Context,
     room: &mut Room,
@@ -227,8 +227,8 @@ fn set_role(
     if has_role(cx, first, role) {
         return Ok(Vec::new());
     }
-    // Owners and admins are moderators as long as they are inside, and nobody below them can remove
-    // them.
+    // Owners and admins are always moderators, and cannot be kicked by someone with a lower
+    // affiliation.
     let target = rank(first.affiliation);
     if target >= 2 && (role.is_some() || target > rank(actor.affiliation)) {
         return Err(Refusal::NotAllowed);
@@ -265,7 +265,7 @@ fn check_affiliation(
     new: Option<Affiliation>,
 ) -> Result<(), Refusal> {
     let old = room.affiliations.of(&Affiliate::User(user.clone()));
-    // Admins decide about members and outcasts alone (XEP-0045 §9).
+    // Admins can only manage members and outcasts (XEP-0045 §9).
     let is_high = |affiliation| rank(affiliation) >= 2;
     let may = match own {
         Some(Affiliation::Owner) => true,
@@ -273,7 +273,7 @@ fn check_affiliation(
         _ => false,
     };
     let bans = new == Some(Affiliation::Outcast);
-    // Format 1 tells admins only that they lack the right.
+    // In format 1, admins get only the generic refusal for missing privileges.
     let is_admin = cx.format >= 2 && own == Some(Affiliation::Admin);
     match () {
         () if bans && user == by && (may || is_admin) => Err(Refusal::OwnBan),

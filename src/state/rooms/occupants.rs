@@ -1,4 +1,4 @@
-//! Entering a room, speaking in it, and leaving it (XEP-0045 §7).
+//! Occupant use cases: joining a room, sending messages and leaving (XEP-0045 §7).
 
 use std::sync::Arc;
 
@@ -15,18 +15,18 @@ use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::sessions::{EndReason, Session};
 use crate::state::{Context, Facts, Output, Refusal};
 
-/// How many sessions can be in a room, whatever its settings say.
+/// The maximum number of sessions in a room, regardless of its settings.
 pub const OCCUPANTS_MAX: usize = 10_000;
-/// In how many rooms a session can be.
+/// The maximum number of rooms that a session can be in.
 pub const ROOMS_PER_SESSION_MAX: usize = 1_000;
-/// How many messages the history of a room can have.
+/// The maximum number of messages in a room's history.
 pub const HISTORY_MAX: usize = 100;
-/// The longest text of a message, in bytes.
+/// The maximum size of a message body, in bytes.
 pub const BODY_MAX: usize = 32 * 1024;
-/// The longest presence in a room, in bytes.
+/// The maximum size of an occupant's presence, in bytes.
 pub const PRESENCE_MAX: usize = 4096;
 
-/// The role that comes with an affiliation; `None` for those who may not be inside.
+/// The default role for an affiliation, or `None` if the user may not be in the room.
 fn role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
     match affiliation {
         Some(Affiliation::Owner | Affiliation::Admin) => Some(Role::Moderator),
@@ -38,7 +38,7 @@ fn role(affiliation: Option<Affiliation>, room: &Room) -> Option<Role> {
     }
 }
 
-/// Adapts the occupants to new affiliations and settings.
+/// Applies new affiliations and settings to the occupants.
 pub(super) fn refresh(room: &mut Room) -> Vec<RoomEvent> {
     let occupants: Vec<_> = room.occupants().into_iter().cloned().collect();
     let events = occupants.iter().filter_map(|old| refresh_one(room, old));
@@ -70,7 +70,7 @@ fn refresh_one(room: &mut Room, old: &Occupant) -> Option<RoomEvent> {
     Some(RoomEvent::Left(occupant, reason))
 }
 
-/// The nickname that a user gets who wants this one (XEP-0045 §7.2, §7.6).
+/// The nickname to assign to a user who requests `wanted` (XEP-0045 §7.2, §7.6).
 fn nickname(
     room: &Room,
     user: &BareJid,
@@ -87,7 +87,7 @@ fn nickname(
     if inside.is_some() && (!settings.can_change_nickname || is_wrong) {
         return Err(Refusal::NicknameFixed);
     }
-    // Who enters with a wrong nickname gets the right one.
+    // A user who joins with another nickname than their reserved one gets the reserved one.
     let nick = match (inside, reserved) {
         (None, Some(reserved)) => reserved.clone(),
         _ => wanted,
@@ -104,7 +104,7 @@ fn is_full(room: &Room, affiliation: Option<Affiliation>) -> bool {
     count >= OCCUPANTS_MAX || (limit > 0 && count >= limit && !is_privileged)
 }
 
-/// A session that wants to enter a room, or to change its nickname or its presence there.
+/// A session's request to join a room, or to change its nickname or presence there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entrant {
     pub session: Jid,
@@ -114,10 +114,11 @@ pub struct Entrant {
     /// See [`Occupant::presence`].
     pub presence: Arc<str>,
     pub password: Option<Password>,
-    /// The settings of a room that is created if there is none.
+    /// The settings with which to create the room if it does not exist.
     pub create: Option<Box<Settings>>,
     pub history: HistoryRequest,
-    /// Whether it is inside, and only changes its nickname or its presence. Format 1 cannot tell.
+    /// Whether this only changes the nickname or presence of an occupant. Format 1 does not make
+    /// this distinction.
     #[serde(with = "Since::<2>")]
     pub is_update: bool,
 }
@@ -188,7 +189,7 @@ impl Rooms {
         room.is_some_and(|room| room.occupant(serial).is_some())
     }
 
-    /// A room that somebody creates by entering it (XEP-0045 §10.1).
+    /// Builds a locked room for a user who creates it by joining (XEP-0045 §10.1).
     fn create(
         &self,
         cx: &Context,
@@ -209,8 +210,8 @@ impl Rooms {
         Ok(room)
     }
 
-    /// Decides whether a session may enter, and as what. One that is inside already changes its
-    /// nickname or its presence.
+    /// Decides whether a session may join, and with which role and nickname. For an existing
+    /// occupant, this changes the nickname or presence.
     fn admit(
         &self,
         cx: &Context,
@@ -245,7 +246,7 @@ impl Rooms {
         })
     }
 
-    /// What concerns only those who are not inside yet.
+    /// The checks that only apply to sessions that are not in the room yet.
     fn check_entry(
         &self,
         room: &Room,
@@ -281,7 +282,7 @@ impl Rooms {
         self.remove_occupant(cx, address, room, leaving, LeaveReason::Left)
     }
 
-    /// Sessions have ended, so they leave every room.
+    /// Removes ended sessions from every room.
     pub(super) fn leave_all(
         &mut self,
         cx: &Context,
@@ -298,7 +299,7 @@ impl Rooms {
             for address in rooms {
                 let leaving = (serial, Arc::default());
                 if let Some(room) = self.copy(&address)
-                    // It is inside, or the index would not name the room.
+                    // Cannot fail: the index only lists rooms that the session is in.
                     && let Ok(left) = self.remove_occupant(cx, &address, room, leaving, reason)
                 {
                     output.append(left);
@@ -308,7 +309,7 @@ impl Rooms {
         output
     }
 
-    /// Notes which node writes to a session from now on. For the others nothing has changed.
+    /// Records the node that a session has moved to. Other occupants are not notified.
     pub(super) fn relocate(&mut self, session: &Session) -> Output {
         let serial = session.serial;
         let rooms: Vec<Address> = self.by_session.get(&serial).cloned().collect();
@@ -327,8 +328,8 @@ impl Rooms {
         Output::default()
     }
 
-    /// The last occupant takes a room along that is not persistent. If it was lost with its node,
-    /// the room waits for it.
+    /// A non-persistent room is destroyed when its last occupant leaves. If that occupant was lost
+    /// with its node, the room waits for it to rejoin.
     fn remove_occupant(
         &mut self,
         cx: &Context,
@@ -369,7 +370,7 @@ impl Rooms {
         Ok(output)
     }
 
-    /// Somebody has spoken, or changed the subject. The message is in the archive already.
+    /// Records a groupchat message or a subject change, which is already archived.
     pub(super) fn said(
         &mut self,
         address: &Address,
@@ -395,7 +396,7 @@ impl Rooms {
         self.events(address, [event])
     }
 
-    /// Ends rooms whose occupants were lost with their node and did not come back.
+    /// Destroys rooms whose occupants were lost with their node and have not rejoined.
     pub(super) fn expire(&mut self, before: crate::base::clock::Timestamp) -> Output {
         let is_old = |(since, _): &&(crate::base::clock::Timestamp, Address)| *since < before;
         let old = self.abandoned.iter().take_while(is_old);
@@ -408,9 +409,9 @@ impl Rooms {
     }
 }
 
-/// Keeps a message in the history, and no more messages than that.
+/// Appends a message to the history, and trims it to `history_limit` messages.
 pub(super) fn remember(room: &mut Room, message: Option<&Arc<GroupchatMessage>>, keep: u32) {
-    // Occupants get a blank message, but the history does not.
+    // Blank messages are delivered to occupants, but not kept in the history.
     let message = message.filter(|message| !message.body.trim().is_empty());
     room.history.extend(message.cloned());
     let keep = (keep as usize).min(HISTORY_MAX);
@@ -419,7 +420,7 @@ pub(super) fn remember(room: &mut Room, message: Option<&Arc<GroupchatMessage>>,
     }
 }
 
-/// The user who does something, with the affiliation that counts.
+/// A user's effective affiliation, including those of their groups.
 pub(super) fn affiliation_of(room: &Room, user: &BareJid, facts: &Facts) -> Option<Affiliation> {
     let groups = facts.groups_of(user).iter();
     let groups: Vec<Arc<str>> = groups.map(|(name, _)| Arc::clone(name)).collect();

@@ -1,7 +1,7 @@
-//! Users become members of a room at their own wish, and reserve a nickname there (XEP-0045 §7.10,
-//! §9.9).
+//! Self-registration with a room and nickname reservation (XEP-0045 §7.10, §9.9).
 //!
-//! Who could not enter cannot let himself in: in a room for members, admins decide.
+//! Users cannot admit themselves to a members-only room: there, the admins must approve the
+//! request.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,19 +19,19 @@ use crate::state::affiliations::{Affiliate, Affiliation};
 use crate::state::messages::{Handling, Message};
 use crate::state::{Context, Facts, Output, Refusal};
 
-/// How many admins are asked.
+/// The maximum number of admins that are asked to approve a registration.
 const ADMINS_MAX: usize = 100;
-/// The longest question to them, in bytes.
+/// The maximum size of an approval request, in bytes.
 const QUESTION_MAX: usize = 8192;
 
-/// What a user wants of a room.
+/// A user's request to register with a room, or to cancel the registration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Registration {
     pub address: Address,
     pub user: BareJid,
-    /// `None`: the user no longer wants to be a member.
+    /// `None` cancels the registration.
     pub nick: Option<Resource>,
-    /// The message by which admins are asked, if they have to be.
+    /// The approval request that is sent to the admins if the registration needs approval.
     pub question: Arc<str>,
 }
 
@@ -83,7 +83,8 @@ impl Rooms {
     }
 }
 
-/// Sends the question to the admins of the room. Those who are away get it later.
+/// Asks the room's admins to approve a registration. Offline admins get the request as an offline
+/// message.
 fn ask(
     cx: &Context,
     address: &Address,
@@ -94,7 +95,7 @@ fn ask(
         return Err(Refusal::TooMany("bytes in one message".into()));
     }
     let is_admin = |what| matches!(what, Some(Affiliation::Owner | Affiliation::Admin));
-    // Some are admins by a group.
+    // Occupants may be admins through a group.
     let inside = room.iter().filter(|one| is_admin(one.affiliation));
     let inside = inside.map(|one| &one.session.bare);
     let listed = room.affiliations.affiliates().filter_map(|who| match who {

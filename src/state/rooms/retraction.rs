@@ -1,4 +1,4 @@
-//! What retraction and moderation of messages change in a room (XEP-0424, XEP-0425).
+//! Applies message retraction and moderation to a room (XEP-0424, XEP-0425).
 
 use std::sync::Arc;
 
@@ -42,7 +42,8 @@ impl Rooms {
         self.events(address, removed.map(|_| RoomEvent::SubjectChanged(None)))
     }
 
-    /// Sends a moderation notice to the occupants, and keeps it in the history for those who are away.
+    /// Sends a moderation notice to the occupants, and keeps it in the history for users who join
+    /// later.
     pub(super) fn moderated(
         &mut self,
         address: &Address,

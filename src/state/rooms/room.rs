@@ -1,4 +1,4 @@
-//! A chat room: its settings, who has which affiliation, who is inside, and what was said.
+//! A MUC room: its settings, affiliations, occupants and history.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ pub struct Subject {
     pub text: Box<str>,
     /// When it was set.
     pub at: Timestamp,
-    /// The nickname of the occupant who set it. `None`: it came over the API.
+    /// The nickname of the occupant who set it, or `None` if it was set through the API.
     pub by: Option<Resource>,
 }
 
@@ -41,22 +41,22 @@ pub struct Occupant {
     pub session: Jid,
     /// The serial of the session: a later one may have the same JID.
     pub serial: u64,
-    /// The node that has the connection, and the number by which it knows the stream.
+    /// The node that holds the connection, and its number for the stream.
     pub node: Uuid,
     pub stream: u64,
     pub nick: Resource,
     /// The user's own affiliation, or that of a group.
     pub affiliation: Option<Affiliation>,
     pub role: Role,
-    /// The user's groups, as of entering.
+    /// The user's groups, kept up to date while the session is in the room.
     pub groups: Box<[Arc<str>]>,
     /// Log index at which the session entered.
     pub entered: u64,
-    /// What the client says about its availability: the children of its presence as canonical XML.
+    /// The children of the occupant's presence, as canonical XML.
     pub presence: Arc<str>,
 }
 
-/// A message to everybody in a room.
+/// A message to all occupants of a room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupchatMessage {
     /// Its number in the archive.
@@ -79,18 +79,18 @@ pub struct Room {
     pub affiliations: Affiliations,
     /// The latest messages, oldest first.
     pub history: Vector<Arc<GroupchatMessage>>,
-    /// Log index at which the room was created. It tells the room from an older one of the same
-    /// name.
+    /// Log index at which the room was created. It distinguishes the room from an earlier one with
+    /// the same name.
     pub since: u64,
     /// Nobody but its owners may enter until one of them has configured it (XEP-0045 §10.1).
     pub is_locked: bool,
-    /// Since when the room waits for occupants that were lost with their node.
+    /// Since when the room has been waiting for occupants that were lost with their node.
     pub abandoned: Option<Timestamp>,
     /// By the serial of their session.
     pub(super) occupants: OrdMap<u64, Arc<Occupant>>,
 }
 
-/// A room as snapshots have it.
+/// A room's snapshot record.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredRoom {
     settings: Arc<Settings>,
@@ -122,20 +122,20 @@ impl Room {
         }
     }
 
-    /// What [`Room::content`] is made of, to be compared.
+    /// The fields of [`Room::content`], for comparison without encoding them.
     pub(super) fn shown(&self) -> impl PartialEq {
         let times = (self.created, self.modified, self.since);
         (&self.settings, &self.subject, times, &self.affiliations)
     }
 
-    /// All that the API can change of the room.
+    /// The encoded parts of the room that the API can change.
     pub fn content(&self) -> Vec<u8> {
         let affiliations = self.affiliations.in_order();
         let times = (self.created, self.modified, self.since);
         encoding::record(&(&self.settings, &self.subject, times, affiliations))
     }
 
-    /// Whether everybody may learn that there is this room.
+    /// Whether the room is publicly discoverable.
     pub fn is_listed(&self) -> bool {
         self.settings.public && !self.is_locked
     }
@@ -149,7 +149,7 @@ impl Room {
         self.occupants.len()
     }
 
-    /// All occupants, in no order that means anything.
+    /// All occupants, in no meaningful order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Occupant>> {
         self.occupants.values()
     }
@@ -159,14 +159,14 @@ impl Room {
         self.iter().filter(move |one| one.nick == nick)
     }
 
-    /// Whether a nickname belongs to somebody else: it is reserved, or an occupant has it.
+    /// Whether a nickname is reserved or in use by another user.
     pub fn is_taken(&self, nick: &str, user: &BareJid) -> bool {
         let holder = self.affiliations.holder(nick);
         holder.is_some_and(|holder| holder != user)
             || self.named(nick).any(|other| other.session.bare != *user)
     }
 
-    /// The occupant, if it may send messages to everybody (XEP-0045 §7.4).
+    /// The occupant, if it may send groupchat messages (XEP-0045 §7.4).
     ///
     /// # Errors
     /// [`Refusal::NotAnOccupant`] or [`Refusal::NoVoice`].

@@ -1,4 +1,4 @@
-//! What the owners of a room decide (XEP-0045 §10.1).
+//! Room configuration (XEP-0045 §10.1).
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::secrets::Secret;
 use crate::state::difference::Values;
 
-/// The password of a room. A blank one lets everybody in.
+/// The password of a room. A blank one means that none is required.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Password(Secret);
@@ -16,7 +16,7 @@ impl Password {
         Self(Secret::new(text))
     }
 
-    /// The text itself, which clients of the API may read.
+    /// The plaintext, which API clients may read.
     pub fn expose(&self) -> &str {
         self.0.expose()
     }
@@ -41,7 +41,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// All roles, the highest first.
+    /// All roles, highest first.
     pub const ALL: [Self; 3] = [Self::Moderator, Self::Participant, Self::Visitor];
 
     /// The name in the protocol.
@@ -63,7 +63,7 @@ impl Role {
 pub enum AllowPm {
     #[default]
     Anyone,
-    /// Those with voice.
+    /// Occupants with voice.
     Participants,
     Moderators,
     None,
@@ -80,7 +80,8 @@ impl AllowPm {
         }
     }
 
-    /// Reads a name in any letter case. COMPAT(openfire): an unknown one means everybody.
+    /// Parses a name case-insensitively. COMPAT(openfire): an unknown name means
+    /// [`AllowPm::Anyone`].
     pub fn from_name(name: &str) -> Self {
         [Self::Participants, Self::Moderators, Self::None]
             .into_iter()
@@ -96,12 +97,12 @@ impl AllowPm {
     reason = "each is a setting of its own"
 )]
 pub struct Settings {
-    /// The name for people.
+    /// The human-readable name.
     pub natural_name: Option<Box<str>>,
     pub description: Option<Box<str>>,
     #[schemars(with = "Option<String>")]
     pub password: Option<Password>,
-    /// The most occupants; 0 for no limit.
+    /// The maximum number of occupants, or 0 for no limit.
     pub max_users: u32,
     /// Whether the room stays when its last occupant leaves.
     pub persistent: bool,
@@ -122,13 +123,14 @@ pub struct Settings {
     pub members_only: bool,
     /// Whether only occupants with voice may speak.
     pub moderated: bool,
-    /// The roles whose presence is sent to everybody, in the order in which they were given.
+    /// The roles whose presence is broadcast to all occupants, in the order in which they were
+    /// given.
     pub broadcast: Vec<Role>,
     pub allow_pm: AllowPm,
 }
 
 impl Settings {
-    /// What one must know to enter, if anything.
+    /// The password that is required to join, if any.
     pub fn needed_password(&self) -> Option<&Password> {
         let is_blank = |password: &&Password| password.expose().trim().is_empty();
         self.password
@@ -136,7 +138,7 @@ impl Settings {
             .filter(|password| !is_blank(password))
     }
 
-    /// For the audit log. Of the password it says only whether there is one.
+    /// The values for the audit log. For the password, only whether one is set.
     pub fn values(&self) -> Values {
         let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
         let broadcast: Vec<&str> = self.broadcast.iter().map(|role| role.as_str()).collect();

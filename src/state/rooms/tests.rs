@@ -15,7 +15,7 @@ use crate::state::tests::{World, name as local};
 use crate::state::{Collection, Report, Step, blocks, groups, messages, services, sessions};
 use Affiliation::{Admin, Member, Outcast, Owner};
 
-/// Everybody has one open session.
+/// Each of these users has one open session.
 const PEOPLE: [&str; 6] = ["ann", "bob", "cid", "dan", "eve", "fay"];
 
 /// The chat service `conference`, and the group `Crew` with `cid` and `dan`.
@@ -120,7 +120,7 @@ impl Lobby {
         })
     }
 
-    /// Everything that is derived is as if it were made anew.
+    /// Checks that the derived indexes equal those rebuilt from a snapshot.
     fn check_indexes(&self) {
         let (rooms, mut again) = (self.rooms(), Rooms::default());
         for record in rooms.records() {
@@ -206,7 +206,7 @@ fn define(definition: Definition) -> Command {
     Command::Define(Box::new(definition))
 }
 
-/// A lobby with the room `tea`.
+/// A fixture with the room `tea`.
 fn with(definition: Definition) -> Lobby {
     let mut lobby = Lobby::new();
     lobby.execute(define(definition)).unwrap();
@@ -275,7 +275,7 @@ fn moderate(who: &str, what: NewRank) -> Command {
     }
 }
 
-/// An occupant speaks. The message has been archived.
+/// An occupant sends a groupchat message, which is assumed to be archived.
 fn say(lobby: &mut Lobby, who: &str, body: &str, keep: u32) -> Result<Output, Refusal> {
     let speaker = lobby.tea().speaker(serial(who))?.clone();
     let message = GroupchatMessage {
@@ -303,7 +303,7 @@ fn events(output: Output) -> Vec<RoomEvent> {
     output.events.into_iter().filter_map(event).collect()
 }
 
-/// Who was invited, and why.
+/// The invitees, each with the reason in the invitation.
 fn invited(output: Output) -> Vec<(String, String)> {
     let invited = |effect| match effect {
         Effect::MessageOffered(message) => {
@@ -317,7 +317,7 @@ fn invited(output: Output) -> Vec<(String, String)> {
     output.effects.into_iter().filter_map(invited).collect()
 }
 
-/// Who has changed, into what, or why they have left.
+/// The changed occupants with their affiliation, and their new role or the reason for leaving.
 fn changes(output: Output) -> Vec<(String, Option<Affiliation>, Result<Role, LeaveReason>)> {
     let change = |event| match event {
         RoomEvent::Changed(who) => Some((who.nick.to_string(), who.affiliation, Ok(who.role))),

@@ -1,4 +1,4 @@
-//! Random commands. They use few names, so that they affect the same lists.
+//! Random commands. They use few names, so that they affect the same rosters.
 
 use proptest::collection::vec;
 use proptest::option;

@@ -1,4 +1,4 @@
-//! How contact lists change, and which clients must know.
+//! Applies changes to rosters and emits the events for roster pushes.
 
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ impl Rosters {
         Ok(changed(owner, contact, Subscription::None))
     }
 
-    /// Changes what a client may change.
+    /// Applies a client's roster set, which cannot change the subscription.
     pub(super) fn set(
         &mut self,
         owner: Localpart,
@@ -123,7 +123,7 @@ impl Rosters {
         if let Some(group) = known.through.first() {
             return Err(Refusal::SharedGroup(group.clone()));
         }
-        // A request of the contact still waits for an answer.
+        // A pending request from the contact is kept.
         let removed = self.edit(&owner, &contact, |roster| roster.contacts.remove(&contact));
         let Some(entry) = removed else {
             return Err(Refusal::ContactNotFound(contact));
@@ -197,7 +197,7 @@ impl Rosters {
         output
     }
 
-    /// Deletes the list of a user, and the user from every other list, one slice at a time.
+    /// Deletes a user's roster and removes the user from all other rosters, one slice at a time.
     pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
         let (mut output, mut slice) = (Output::default(), Slice::new(cx));
         for contact in slice.take(self.known_to(name), |_| 0) {
@@ -216,7 +216,7 @@ impl Rosters {
         slice.finish(name, output)
     }
 
-    /// Renames the owner of a list, and the same user in every other list.
+    /// Moves a renamed user's roster, and renames the user in all other rosters.
     pub(super) fn rename(
         &mut self,
         (from, from_jid): (&Localpart, &BareJid),
@@ -235,8 +235,8 @@ impl Rosters {
         output
     }
 
-    /// Moves an entry and a request to another place. The result is the subscription, if there was
-    /// an entry.
+    /// Moves an entry and its pending request to another owner or contact JID. Returns the
+    /// subscription, if there was an entry.
     fn transfer(
         &mut self,
         (owner, contact): (&Localpart, &BareJid),
@@ -253,7 +253,7 @@ impl Rosters {
         Some(subscription)
     }
 
-    /// Everybody who is in the list of a user, or has asked to be.
+    /// The JIDs of a user's contacts and of the senders of pending requests.
     fn known_to(&self, owner: &str) -> Vec<BareJid> {
         let contacts = self.of(owner).map(|(jid, _)| jid);
         let requests = self.requests(owner).map(|(jid, _)| jid);
@@ -272,7 +272,8 @@ impl Rosters {
         }
     }
 
-    /// Stores a contact. What has been granted is not asked for any more.
+    /// Stores a contact, and clears the requests and pre-approval that its subscription makes
+    /// obsolete.
     pub(super) fn put(&mut self, owner: &Localpart, contact: &BareJid, mut entry: Contact) {
         let is_seen = entry.subscription.is_seen();
         entry.asked &= !entry.subscription.sees();
@@ -285,7 +286,7 @@ impl Rosters {
         });
     }
 
-    /// Stores the request of somebody to see the user, or removes it.
+    /// Stores or removes a pending inbound subscription request.
     pub(super) fn set_request(
         &mut self,
         owner: &Localpart,
@@ -306,7 +307,7 @@ impl Rosters {
         })
     }
 
-    /// Changes what a list says about `contact`, and the index with it.
+    /// Changes a roster's data about `contact`, and updates the index and the quota usage.
     fn edit<T>(
         &mut self,
         owner: &Localpart,
@@ -350,7 +351,7 @@ impl Roster {
     }
 }
 
-/// The owners of the lists that a command replaces.
+/// The owners of the rosters that a command replaces.
 pub(super) fn owners(command: &Command) -> impl Iterator<Item = Localpart> {
     let lists = match command {
         Command::Replace(lists) => lists.as_slice(),
@@ -359,7 +360,7 @@ pub(super) fn owners(command: &Command) -> impl Iterator<Item = Localpart> {
     lists.iter().map(|list| list.owner.clone())
 }
 
-/// Why a list cannot be taken as it is.
+/// Why an imported roster must be refused, if it must.
 fn refusal(list: &List, facts: &Facts) -> Option<Refusal> {
     if facts.user(&list.owner).is_none() {
         return Some(Refusal::UserNotFound(list.owner.to_string()));
@@ -386,7 +387,8 @@ fn own_groups(groups: Vec<Box<str>>, known: &Known) -> Box<[Box<str>]> {
     own.collect()
 }
 
-/// COMPAT(openfire): an empty nickname becomes the contact's own name, if the user sees the contact.
+/// COMPAT(openfire): an empty nickname becomes the contact's own name if the user is subscribed to
+/// the contact.
 fn named(nickname: Box<str>, subscription: Subscription, known: &Known) -> Box<str> {
     if nickname.is_empty() && subscription.sees() {
         known.contact_name.clone()

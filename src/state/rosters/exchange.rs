@@ -1,7 +1,6 @@
-//! The stanzas by which two users agree who sees whom (RFC 6121 §3), applied to both rosters at
-//! once.
+//! The presence subscription handshake (RFC 6121 §3), applied to both rosters atomically.
 //!
-//! Both users are of this server, so neither roster can be right while the other is wrong.
+//! Both users are local, so their rosters cannot get out of sync.
 
 use std::sync::Arc;
 
@@ -18,7 +17,7 @@ pub(super) struct Party<'p> {
 }
 
 impl Rosters {
-    /// Carries out a stanza that a user sends to a contact.
+    /// Processes a subscription stanza that a user sends to a contact.
     pub(super) fn exchange(
         &mut self,
         sender: Party<'_>,
@@ -40,7 +39,7 @@ impl Rosters {
             SubscriptionStanza::Subscribed | SubscriptionStanza::Unsubscribed => known.is_seen,
         };
         if is_decided {
-            return Ok(Output::default()); // a shared group says who sees whom
+            return Ok(Output::default()); // a shared group determines the subscription
         }
         let (state, goes_on) = self.state(sender.name, contact).after_sending(stanza);
         let is_asked = false;
@@ -66,7 +65,7 @@ impl Rosters {
         Ok(output)
     }
 
-    /// Hands a stanza to its recipient.
+    /// Processes a subscription stanza on the recipient's side.
     pub(super) fn deliver(
         &mut self,
         sender: &BareJid,
@@ -89,7 +88,7 @@ impl Rosters {
         output
     }
 
-    /// Grants a request at once if the recipient has agreed before (RFC 6121 §3.1.3).
+    /// Approves a request automatically if the recipient has already approved it (RFC 6121 §3.1.3).
     fn answer_request(&mut self, sender: Party<'_>, recipient: Party<'_>) -> Output {
         let state = self.state(recipient.name, sender.jid);
         if !state.subscription.is_seen() {
@@ -109,7 +108,7 @@ impl Rosters {
         }
     }
 
-    /// Stores a state, and a request that is new.
+    /// Stores a subscription state, and the content of a new pending request.
     fn set_state(
         &mut self,
         owner: &Localpart,

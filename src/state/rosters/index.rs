@@ -1,22 +1,22 @@
-//! An index over all contact lists: in whose list is somebody?
+//! A reverse index from a contact to the rosters that contain it.
 //!
-//! Renaming or deleting an account changes its entry in every list, and there may be millions of
-//! lists.
+//! Renaming or deleting an account changes its entry in every roster, and there may be millions of
+//! rosters.
 
 use imbl::{OrdMap, OrdSet};
 use sha2::{Digest, Sha256};
 
 use crate::base::jid::{BareJid, Localpart};
 
-/// The number of a list in the index. None is used twice.
+/// The number of a roster in the index. Numbers are never reused.
 pub(super) type RosterNumber = u64;
 
 /// The first half of the SHA-256 of a contact's JID.
 type Fingerprint = [u8; 16];
 
-/// Every contact of every user is a pair here. A pair has numbers only: a change copies many of its
-/// neighbours, and copying pointers would touch the counter behind each of them. The numbers are
-/// not part of the replicated facts.
+/// Holds one pair for every contact of every user. Pairs contain only numbers, because a change
+/// copies many neighbouring entries, and copying pointers would update each one's reference count.
+/// The numbers are not part of the replicated state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ContactIndex {
     pairs: OrdSet<(Fingerprint, RosterNumber)>,
@@ -25,14 +25,14 @@ pub(super) struct ContactIndex {
 }
 
 impl ContactIndex {
-    /// Gives the list of this user a number.
+    /// Assigns a number to this user's roster.
     pub(super) fn add_roster(&mut self, owner: &Localpart) -> RosterNumber {
         self.last += 1;
         self.owners.insert(self.last, owner.clone());
         self.last
     }
 
-    /// Forgets a list that is empty.
+    /// Removes an empty roster.
     pub(super) fn remove_roster(&mut self, roster: RosterNumber) {
         self.owners.remove(&roster);
     }
@@ -45,7 +45,7 @@ impl ContactIndex {
         self.pairs.remove(&(fingerprint(contact), roster));
     }
 
-    /// The owners of the lists with this contact, by name, and no more than `max`.
+    /// The first `max` owners, sorted by name, of the rosters that contain this contact.
     pub(super) fn owners_with(&self, contact: &BareJid, max: usize) -> Vec<Localpart> {
         let contact = fingerprint(contact);
         let all = (contact, RosterNumber::MIN)..=(contact, RosterNumber::MAX);

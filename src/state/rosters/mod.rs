@@ -1,7 +1,8 @@
-//! Contact lists (RFC 6121 §2): whom a user knows, by which name, and who sees whose presence.
+//! Rosters (RFC 6121 §2): each user's contacts, with their names, groups and presence
+//! subscriptions.
 //!
-//! Contacts that come from shared groups are not stored here. [`super::groups::Groups::seen_by`] has
-//! these groups.
+//! Contacts that come from shared groups are not stored here. See
+//! [`super::groups::Groups::seen_by`] for those.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -29,31 +30,31 @@ use exchange::Party;
 use index::{ContactIndex, RosterNumber};
 pub use subscription::{Subscription, SubscriptionStanza};
 
-/// How many contacts can be in a list.
+/// The maximum number of contacts in a roster.
 pub const CONTACTS_MAX: usize = 10_000;
-/// How many requests of others can wait for the answer of one user.
+/// The maximum number of pending inbound subscription requests per user.
 pub const REQUESTS_MAX: usize = 1000;
-/// The most text that such a request can carry, in bytes.
+/// The maximum size of the content of a subscription request, in bytes.
 pub const REQUEST_SIZE_MAX: usize = 2048;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contact {
-    /// What the user calls the contact.
+    /// The user's name for the contact.
     pub nickname: Option<Box<str>>,
     /// The user's own groups, in the user's order.
     pub groups: Box<[Box<str>]>,
     pub subscription: Subscription,
-    /// Whether the user has asked to see the contact, and has no answer.
+    /// Whether the user's subscription request to the contact is pending ("pending out").
     pub asked: bool,
-    /// Whether the contact may see the user as soon as it asks for that.
+    /// Whether the user has pre-approved a subscription request from the contact (RFC 6121 §3.4).
     pub approved: bool,
 }
 
-/// The owner of a list is a user of this server, by JID.
+/// Roster commands. `owner` is the bare JID of a local user.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Adds a contact. An empty nickname stands for the contact's own name, if the user sees the
-    /// contact.
+    /// Adds a contact. An empty nickname is replaced with the contact's own name if the user is
+    /// subscribed to the contact.
     Add {
         owner: BareJid,
         contact: BareJid,
@@ -73,7 +74,7 @@ pub enum Command {
     },
     /// Removes a contact, and ends the subscriptions on both sides.
     Remove { owner: BareJid, contact: BareJid },
-    /// Adds or changes a contact as a client may do it: subscriptions stay as they are (RFC 6121
+    /// A client's roster set: adds or changes a contact without changing subscriptions (RFC 6121
     /// §2.3).
     Set {
         owner: BareJid,
@@ -82,30 +83,31 @@ pub enum Command {
         /// Names of shared groups are left out.
         groups: Vec<Box<str>>,
     },
-    /// A client sends a stanza about a subscription.
+    /// A client sends a subscription-related presence stanza.
     Send {
         owner: BareJid,
         contact: BareJid,
         stanza: SubscriptionStanza,
-        /// What is in the stanza, as canonical XML. At most [`REQUEST_SIZE_MAX`].
+        /// The children of the stanza, as canonical XML. At most [`REQUEST_SIZE_MAX`] bytes.
         children: Option<Arc<str>>,
     },
-    /// Puts whole lists of another server in their places. Some may be refused.
+    /// Replaces whole rosters with those from another server. Each may be refused individually.
     #[serde(serialize_with = "Since::<2>::variant")]
     Replace(Vec<List>),
 }
 
-/// The whole contact list of a user. It is right as it is: no other list changes with it.
+/// The complete roster of a user. It is stored as given, without updating the rosters of its
+/// contacts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct List {
     pub owner: Localpart,
     pub contacts: Vec<(BareJid, Contact)>,
-    /// Who has asked to see the owner, and what each request said.
+    /// Pending inbound subscription requests, each with its sender and content.
     pub requests: Vec<(BareJid, Arc<str>)>,
 }
 
 impl Command {
-    /// The owner of the one list that changes, and the contact.
+    /// The roster's owner and the contact, for commands that concern a single contact.
     fn parties(&self) -> Option<(&BareJid, &BareJid)> {
         match self {
             Self::Add { owner, contact, .. }
@@ -127,17 +129,17 @@ impl Command {
     }
 }
 
-/// What the command needs of other collections.
+/// The data from other collections that a command needs.
 struct Known {
-    /// What the shared groups are called through which the owner sees the contact.
+    /// The display names of the shared groups through which the owner sees the contact.
     through: Vec<String>,
     /// Whether the contact sees the owner through a shared group.
     is_seen: bool,
-    /// Those groups of the command that are called like a shared group.
+    /// The groups in the command that have the name of a shared group.
     clashing: Vec<String>,
-    /// Display name or username of a user of this server, JID of others.
+    /// The display name or username of a local user, or the JID of anyone else.
     contact_name: Box<str>,
-    /// The contact, if it has an account here.
+    /// The contact's username, if it is a local account.
     user: Option<Localpart>,
     /// Whether the contact blocks the owner.
     is_blocked: bool,
@@ -149,7 +151,7 @@ impl Known {
         let user = local.as_ref().and_then(|name| facts.user(name));
         let has_account = user.is_some();
         let name = user.and_then(|user| user.name.as_deref());
-        // Members of a group without an account are not listed, so they are no contacts.
+        // Group members without an account are not listed, so they are not contacts.
         let is_nobody = local.is_some() && user.is_none();
         let ties = facts.ties(owner, contact).filter(|_| !is_nobody);
         let through = ties.into_iter().flat_map(|ties| &ties.through);
@@ -166,11 +168,11 @@ impl Known {
     }
 }
 
-/// The contact list of one user.
+/// The roster of one user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Roster {
     contacts: OrdMap<BareJid, Arc<Contact>>,
-    /// Who has asked to see the user, and what the request said.
+    /// Pending inbound subscription requests, by sender, with their content.
     requests: OrdMap<BareJid, Arc<str>>,
     number: RosterNumber,
     /// The quota usage of `contacts`.
@@ -187,7 +189,7 @@ pub struct Rosters {
 }
 
 impl Rosters {
-    /// The stored contacts of a user, by JID.
+    /// The stored contacts of a user, sorted by JID.
     pub fn of(&self, owner: &str) -> impl Iterator<Item = (&BareJid, &Arc<Contact>)> {
         let roster = self.by_owner.get(owner);
         roster.into_iter().flat_map(|roster| &roster.contacts)
@@ -197,7 +199,7 @@ impl Rosters {
         self.by_owner.get(owner)?.contacts.get(contact)
     }
 
-    /// Who waits for the user's consent to see him, and the text of each request.
+    /// The user's pending inbound subscription requests, each with its sender and content.
     pub fn requests(&self, owner: &str) -> impl Iterator<Item = (&BareJid, &Arc<str>)> {
         let roster = self.by_owner.get(owner);
         roster.into_iter().flat_map(|roster| &roster.requests)
@@ -326,7 +328,7 @@ impl Collection for Rosters {
         }
     }
 
-    /// Readers see the contacts alone.
+    /// The feed only reports changes to contacts, not to pending requests.
     fn track(&mut self) {
         self.by_owner.track();
     }

@@ -1,21 +1,21 @@
-//! Who sees whose presence, and who has asked for it (RFC 6121 §3 and Appendix A).
+//! The presence subscription state machine (RFC 6121 §3 and Appendix A).
 //!
-//! Two users agree by four kinds of stanzas. Each changes what the sender's roster says, and then
-//! what the recipient's says.
+//! Four types of presence stanza change a subscription. Each updates the sender's roster first, and
+//! then the recipient's.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Who sees whose presence (RFC 6121 §2.1.2.5).
+/// The state of the presence subscriptions between a user and a contact (RFC 6121 §2.1.2.5).
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
 pub enum Subscription {
     #[default]
     None,
-    /// The user sees the contact.
+    /// The user is subscribed to the contact's presence.
     To,
-    /// The contact sees the user.
+    /// The contact is subscribed to the user's presence.
     From,
     Both,
 }
@@ -31,12 +31,12 @@ impl Subscription {
         }
     }
 
-    /// Whether the user sees the contact.
+    /// Whether the user is subscribed to the contact's presence: `to` or `both`.
     pub fn sees(self) -> bool {
         matches!(self, Self::To | Self::Both)
     }
 
-    /// Whether the contact sees the user.
+    /// Whether the contact is subscribed to the user's presence: `from` or `both`.
     pub fn is_seen(self) -> bool {
         matches!(self, Self::From | Self::Both)
     }
@@ -54,32 +54,32 @@ impl Subscription {
 /// The type of a presence stanza that changes subscriptions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SubscriptionStanza {
-    /// The sender asks to see the recipient.
+    /// The sender requests a subscription to the recipient's presence.
     Subscribe,
-    /// The recipient may see the sender.
+    /// The sender approves the recipient's subscription.
     Subscribed,
-    /// The sender no longer wants to see the recipient.
+    /// The sender unsubscribes from the recipient's presence.
     Unsubscribe,
-    /// The recipient may not see the sender, or no longer.
+    /// The sender denies or cancels the recipient's subscription.
     Unsubscribed,
 }
 
-/// What one roster says about the subscriptions of its owner and a contact. Without `approved`
-/// these are the nine states of RFC 6121 §A.1.
+/// The subscription state between a roster's owner and a contact. Without `pre_approved`, these are
+/// the nine states of RFC 6121 §A.1.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SubscriptionState {
     pub subscription: Subscription,
-    /// The owner has asked to see the contact ("pending out").
+    /// The owner has requested a subscription to the contact.
     pub asked: bool,
-    /// The contact has asked to see the owner ("pending in").
+    /// The contact has requested a subscription to the owner.
     pub is_asked: bool,
-    /// The owner has agreed before the contact asks (RFC 6121 §3.4).
+    /// The owner has approved the contact's subscription before it was requested (RFC 6121 §3.4).
     pub approved: bool,
 }
 
 impl SubscriptionState {
-    /// The state after the owner has sent a stanza, and whether the contact gets it (RFC 6121
-    /// §A.2).
+    /// The state after the owner has sent a stanza, and whether the stanza is routed to the contact
+    /// (RFC 6121 §A.2).
     pub fn after_sending(self, stanza: SubscriptionStanza) -> (Self, bool) {
         let (sees, is_seen) = (self.subscription.sees(), self.subscription.is_seen());
         match stanza {
@@ -101,8 +101,8 @@ impl SubscriptionState {
         }
     }
 
-    /// The state after a stanza came from the contact, and whether the owner's clients get it (RFC
-    /// 6121 §A.3).
+    /// The state after a stanza from the contact, and whether the stanza is delivered to the
+    /// owner's clients (RFC 6121 §A.3).
     pub fn after_receiving(self, stanza: SubscriptionStanza) -> (Self, bool) {
         let (sees, is_seen) = (self.subscription.sees(), self.subscription.is_seen());
         match stanza {
@@ -128,7 +128,7 @@ impl SubscriptionState {
         }
     }
 
-    /// The owner does not see the contact, and does not ask for it.
+    /// Removes the owner's subscription to the contact, and any pending request for it.
     fn without_sight(self) -> Self {
         Self {
             subscription: Subscription::of(false, self.subscription.is_seen()),
@@ -137,7 +137,7 @@ impl SubscriptionState {
         }
     }
 
-    /// The contact sees the owner, and so no longer asks for it.
+    /// Adds the contact's subscription to the owner, which settles a pending request.
     fn seen(self) -> Self {
         Self {
             subscription: Subscription::of(self.subscription.sees(), true),
@@ -147,7 +147,7 @@ impl SubscriptionState {
         }
     }
 
-    /// The contact does not see the owner, and has no request.
+    /// Removes the contact's subscription to the owner, and any pending request for it.
     fn unseen(self) -> Self {
         Self {
             subscription: Subscription::of(self.subscription.sees(), false),
@@ -175,8 +175,8 @@ mod tests {
         ("Both", Subscription::Both, false, false),
     ];
 
-    /// The tables of §A.2 and §A.3: what follows each of the states, with `!` if the stanza goes
-    /// on.
+    /// The tables of §A.2 and §A.3: the successor of each state, with `!` if the stanza is routed
+    /// or delivered.
     #[rustfmt::skip]
     const SENT: [(SubscriptionStanza, &str); 4] = [
         (Subscribe,    "None+Out! None+Out! None+OutIn! None+OutIn! To! To+In! From+Out! From+Out! Both!"),

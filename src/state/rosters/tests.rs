@@ -69,7 +69,7 @@ fn remove(world: &mut World, owner: &str, contact: &str) -> Result<Vec<Event>, R
     apply(world, Command::Remove { owner, contact })
 }
 
-/// Changes Bob in Ann's list.
+/// Changes Bob in Ann's roster.
 fn update(
     world: &mut World,
     nickname: Option<&str>,
@@ -88,7 +88,7 @@ fn update(
     apply(world, update)
 }
 
-/// Ann knows Bob as Tobi, in Crew, and both see each other.
+/// Ann has Bob in her roster as Tobi, in the group Crew, with the subscription `both`.
 fn ann_knows_bob() -> World {
     let mut world = world();
     let tobi = entry(Some("Tobi"), &["Crew"], Subscription::Both);
@@ -301,7 +301,7 @@ fn subscription(world: &World, owner: &str, whom: &str) -> Option<Subscription> 
     contact(world, owner, whom).map(|entry| entry.subscription)
 }
 
-/// Which stanzas reach whom, and whose lists change, in order.
+/// Describes the delivered stanzas and the roster changes, in order.
 fn told(events: &[Event]) -> Vec<String> {
     let tell = |event: &Event| match event {
         Event::Subscription { to, stanza, .. } => format!("{stanza:?} to {to}"),
@@ -391,7 +391,7 @@ fn whoever_is_seen_through_a_group_can_ask_for_the_other() {
     assert_eq!(subscription(&world, "ann", "bob"), Some(Subscription::To));
     assert_eq!(subscription(&world, "bob", "ann"), Some(Subscription::From));
 
-    // What contact lists call the group is taken, but not its name.
+    // The group's display name is reserved, but its own name is not.
     let refused = Err(Refusal::SharedGroup("Head".into()));
     assert_eq!(remove(&mut world, "bob", "ann"), refused);
     let in_head = entry(None, &["Head"], Subscription::None);
@@ -446,7 +446,7 @@ fn a_client_cannot_set_a_subscription() {
 }
 
 proptest! {
-    /// Whoever agrees by stanzas alone has two rosters that say the same.
+    /// Rosters that are only changed by subscription stanzas always mirror each other.
     #[test]
     fn both_sides_agree(stanzas in proptest::collection::vec((any::<bool>(), arbitrary::stanza()), 0..30)) {
         let mut world = world();

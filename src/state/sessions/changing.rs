@@ -1,4 +1,4 @@
-//! What clients say of themselves changes their sessions.
+//! Updates to open sessions: presence, activity and the active privacy list.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use crate::base::jid::Jid;
 use crate::state::{Context, Effect, Event, Output, Refusal};
 
 impl Sessions {
-    /// Changes a session, and returns it as it was and as it is.
+    /// Changes a session, and returns its old and new version.
     pub(super) fn change(
         &mut self,
         jid: &Jid,
@@ -23,7 +23,7 @@ impl Sessions {
         Ok((before, session))
     }
 
-    /// Changes a session if it is there.
+    /// Changes a session if it exists.
     pub(super) fn update(&mut self, jid: &Jid, change: impl FnOnce(&mut Session)) -> Output {
         if let Some(session) = self.get(jid) {
             let mut session = Session::clone(session);
@@ -33,7 +33,7 @@ impl Sessions {
         Output::default()
     }
 
-    /// A privacy list is gone, so it is no longer active for any session.
+    /// Deactivates a deleted privacy list in all sessions of its owner.
     pub(super) fn deactivate_list(&mut self, owner: &str, name: &str) -> Output {
         let is_active = |one: &&Arc<Session>| one.privacy_list.as_deref() == Some(name);
         let sessions: Vec<_> = self.of(owner).filter(is_active).cloned().collect();

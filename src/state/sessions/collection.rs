@@ -1,5 +1,5 @@
-//! Sessions as a part of the replicated state: what commands do, what follows from changes of others, and
-//! how sessions are stored.
+//! The [`Collection`] implementation for sessions: commands, effects of other collections, and
+//! snapshot records.
 
 use std::sync::Arc;
 
@@ -65,7 +65,7 @@ impl Collection for Sessions {
         output
     }
 
-    /// Sessions come and go. What they do meanwhile is too much for the feed.
+    /// The feed only reports opened and closed sessions. Other changes are too frequent.
     fn track(&mut self) {
         self.by_user.track();
     }
@@ -239,7 +239,7 @@ impl Sessions {
         }
     }
 
-    /// Tells which sessions belong to users who have joined or left a group.
+    /// Maps the users who joined or left a group to the serials of their sessions.
     fn regrouped(&self, group: Arc<str>, joined: &[BareJid], left: &[BareJid]) -> Output {
         let of = |users: &[BareJid]| -> Vec<u64> {
             // A user of another server may have the same name.

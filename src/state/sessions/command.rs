@@ -1,4 +1,4 @@
-//! What the log can say of sessions.
+//! Session commands.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::base::jid::{Jid, Localpart, Resource};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
-    /// Opens a session. The answer is its serial ([`crate::state::Reply::Number`]).
+    /// Opens a session. Replies with its serial ([`crate::state::Reply::Number`]).
     Open(NewSession),
     /// The client has sent presence.
     Presence {
@@ -20,7 +20,7 @@ pub enum Command {
         serial: u64,
         presence: Presence,
     },
-    /// The connection is lost, and the client may resume its stream.
+    /// The connection was lost, and the client may resume its stream (XEP-0198).
     Detach { jid: Jid, serial: u64 },
     /// The client has resumed its stream over a new connection.
     Resume {
@@ -29,44 +29,45 @@ pub enum Command {
         address: Option<IpAddr>,
         secure: bool,
     },
-    /// The client has left. If the session has ended already, nothing changes.
+    /// The client disconnected. A no-op if the session has already ended.
     Close {
         jid: Jid,
         serial: u64,
         /// See [`Activity::confirmed`].
         confirmed: u64,
     },
-    /// Whether the client gets copies of messages (XEP-0280).
+    /// Enables or disables message carbons (XEP-0280).
     Carbons { jid: Jid, serial: u64, wanted: bool },
-    /// Ends the sessions of a user, or the one with this resource. The answer is how many.
+    /// Closes all sessions of a user, or the one with this resource. Replies with their number.
     Kick {
         username: Localpart,
         resource: Option<Resource>,
     },
-    /// What nodes tell of their clients from time to time.
+    /// A node's periodic report of its clients' activity.
     Touch(Vec<Activity>),
-    /// Sends a text to every session. The answer is how many there are.
+    /// Sends a message to every session. Replies with the number of sessions.
     Broadcast(Arc<str>),
-    /// Asks the node of a session to end it, for its client begins anew. Only that node knows what
-    /// the client has confirmed of late.
+    /// Asks a session's node to close it, because its client is starting a new session. Only that
+    /// node knows the client's latest acknowledgements.
     #[serde(serialize_with = "Since::<2>::variant")]
     Replace(Named),
-    /// The client of this session has begun anew. This is the last that it has done here.
+    /// Closes a session that is replaced by a new one, and records its final activity.
     #[serde(serialize_with = "Since::<2>::variant")]
     Replaced(Activity),
     /// Like [`Command::Broadcast`], with a subject.
     #[serde(serialize_with = "Since::<2>::variant")]
     Announce(Announcement),
-    /// A client whose session others have ended had confirmed these messages. Only its node knew that.
+    /// Records acknowledgements from a client whose session was closed from elsewhere. Only its
+    /// node knew about them.
     #[serde(serialize_with = "Since::<2>::variant")]
     Received(Received),
-    /// The session goes on at another node.
+    /// Moves the session to another node.
     #[serde(serialize_with = "Since::<2>::variant")]
     Move(Move),
-    /// The node of a session does not answer. The session ends as if the node was gone.
+    /// The session's node does not respond. The session ends as if the node were down.
     #[serde(serialize_with = "Since::<2>::variant")]
     Lost(Named),
-    /// Another server has seen its users last at these times.
+    /// Imports last-seen times from another server.
     #[serde(serialize_with = "Since::<2>::variant")]
     TakeOver(Vec<Seen>),
 }
@@ -83,20 +84,20 @@ pub struct Announcement {
     pub text: Arc<str>,
 }
 
-/// Names a session.
+/// Identifies a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Named {
     pub jid: Jid,
     pub serial: u64,
 }
 
-/// What a client has done of late.
+/// A client's recent activity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Activity {
     pub jid: Jid,
     pub serial: u64,
     /// When it last sent something.
     pub active: Timestamp,
-    /// How many messages from the archive it has confirmed since the session began.
+    /// The number of archived messages that it has acknowledged since the session began.
     pub confirmed: u64,
 }

@@ -1,19 +1,20 @@
-//! Which messages a client was sent and has not confirmed.
+//! Tracks the messages that were sent to a client and not yet acknowledged.
 //!
-//! If the client goes before it confirms them, they wait for the next one of the same user. Both
-//! sides count: the node tells how many messages the client has confirmed since its session began.
+//! If the session ends first, they are redelivered to another session of the same user. The state
+//! and the session's node both count messages: the node reports how many the client has
+//! acknowledged since the session began.
 
 use serde::{Deserialize, Serialize};
 
-/// How many messages can be unconfirmed. A node ends the session of a client that does not read
-/// long before.
+/// The maximum number of unacknowledged messages. A node closes the session of a client that stops
+/// reading long before this is reached.
 const UNCONFIRMED_MAX: usize = 2_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Deliveries {
-    /// How many were sent in all.
+    /// The total number of messages sent.
     sent: u64,
-    /// Which of them it was, and the number of the message.
+    /// Each message's sequence number in this session, and its number in the archive.
     unconfirmed: Vec<(u64, u64)>,
 }
 
@@ -27,19 +28,20 @@ impl Deliveries {
         self.unconfirmed.drain(..too_many);
     }
 
-    /// The client has confirmed so many since the session began; which messages that is news of.
+    /// Records that the client has acknowledged `count` messages in total. Returns the newly
+    /// acknowledged ones.
     pub(super) fn confirm(&mut self, count: u64) -> Vec<u64> {
         let confirmed = self.unconfirmed.partition_point(|(nth, _)| *nth <= count);
         let confirmed = self.unconfirmed.drain(..confirmed);
         confirmed.map(|(_, message)| message).collect()
     }
 
-    /// The messages that are news to the state when the client has confirmed so many.
+    /// The messages that [`Deliveries::confirm`] would return, without recording anything.
     pub fn confirmed(&self, count: u64) -> Vec<u64> {
         self.clone().confirm(count)
     }
 
-    /// Another client of the user has these.
+    /// Stops tracking messages that another client of the user has acknowledged.
     pub(super) fn forget(&mut self, messages: &[u64]) {
         self.unconfirmed
             .retain(|(_, message)| !messages.contains(message));

@@ -1,4 +1,4 @@
-//! How sessions end, and what becomes of messages that their clients have not confirmed.
+//! Ends sessions, and determines what happens to their unacknowledged messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,23 +10,23 @@ use super::{Activity, EndReason, Received, Session, Sessions};
 use crate::base::jid::{Localpart, Resource};
 use crate::state::{Context, Effect, Event, Output, Reply};
 
-/// How many sessions of a node that is gone are removed in one log entry. Tests have few sessions,
-/// and still need slices.
+/// The number of sessions of a dead node that one log entry removes. Small in tests, which have few
+/// sessions but must still exercise slicing.
 pub const SLICE: usize = if cfg!(test) { 2 } else { 256 };
 
-/// How many sessions that have ended are remembered, so that their clients can learn which messages
-/// have arrived.
+/// The number of ended sessions that are remembered, so that their clients can learn which of their
+/// messages were accepted.
 const ENDED_MAX: usize = 10_000;
 
-/// What the end of sessions means for one user.
+/// The consequences of ended sessions for one user.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Departure {
     pub user: Localpart,
-    /// Whether no client is left.
+    /// Whether the user has no sessions left.
     pub is_offline: bool,
-    /// Messages that no client of the user has confirmed.
+    /// Messages that no client of the user has acknowledged.
     pub unconfirmed: Vec<u64>,
-    /// Those who can get them now.
+    /// The sessions to which they can be redelivered now.
     pub available: Vec<Arc<Session>>,
 }
 
@@ -36,14 +36,15 @@ impl Sessions {
     }
 
     /// Ends detached sessions to make room for a new one. The other detached sessions are probably
-    /// abandoned too, so unconfirmed messages go to connected clients, or wait for the new one.
+    /// abandoned too, so unacknowledged messages go to connected clients, or are queued for the new
+    /// session.
     pub(super) fn evict(&mut self, sessions: Vec<Arc<Session>>) -> Output {
         self.end_with_heirs(sessions, EndReason::Closed, |other| {
             other.detached.is_none()
         })
     }
 
-    /// `is_heir` selects the remaining sessions that can take over unconfirmed messages.
+    /// `is_fallback` selects the remaining sessions that can take over unacknowledged messages.
     fn end_with_heirs(
         &mut self,
         sessions: Vec<Arc<Session>>,
@@ -79,8 +80,8 @@ impl Sessions {
         }
     }
 
-    /// What the end of these sessions means for their users. What a client has missed that begins
-    /// anew waits for that.
+    /// The consequences of these ended sessions for their users. If a session is replaced, its
+    /// unacknowledged messages are queued for the new session.
     fn departures(
         &self,
         ended: &[Arc<Session>],
@@ -96,7 +97,7 @@ impl Sessions {
         }
         let departure = |(user, mut unconfirmed): (Localpart, Vec<u64>)| {
             let heirs: Vec<_> = self.of(&user).filter(|one| is_heir(one)).collect();
-            // Another client may still confirm them.
+            // Another client may still acknowledge them.
             let others = heirs.iter().flat_map(|one| one.deliveries.unconfirmed());
             let others: BTreeSet<u64> = others.collect();
             unconfirmed.retain(|message| !others.contains(message));
@@ -118,8 +119,8 @@ impl Sessions {
         self.end(sessions, EndReason::NotAuthorized)
     }
 
-    /// Ends the sessions of an account that is gone, or has another name now. What its clients have not
-    /// confirmed goes with it, and never to whoever gets the old name.
+    /// Ends the sessions of a deleted or renamed account. Its unacknowledged messages follow the
+    /// account, and never go to a later owner of the old name.
     pub(super) fn end_all_under(
         &mut self,
         cx: &Context,
@@ -140,7 +141,7 @@ impl Sessions {
         output
     }
 
-    /// Hides all sessions of an incarnation, and removes some of them.
+    /// Hides all sessions of an incarnation, and removes one slice of them.
     pub(super) fn end_some_on(&mut self, node: Uuid, incarnation: u64) -> Output {
         let on_node = self.by_incarnation.get(&incarnation);
         let Some(on_node) = on_node.filter(|on_node| on_node.node == node) else {
@@ -165,7 +166,7 @@ impl Sessions {
         }
     }
 
-    /// Ends those sessions of a user that have these serials.
+    /// Ends the sessions of a user that have these serials.
     pub(super) fn end_numbered(&mut self, username: &str, serials: &[u64]) -> Output {
         let meant = self
             .of(username)
@@ -174,7 +175,8 @@ impl Sessions {
         self.end(meant, EndReason::NotAuthorized)
     }
 
-    /// None of a user's clients has to confirm these messages any more, and they do not wait.
+    /// Marks messages as received: removes them from the unacknowledged messages of all the user's
+    /// sessions, and from the offline queue.
     pub(super) fn received(&mut self, Received { user, messages }: Received) -> Output {
         let all = self.by_user.get(&user).into_iter().flat_map(OrdMap::values);
         let all: Vec<_> = all.cloned().collect();
@@ -186,14 +188,16 @@ impl Sessions {
         Output::with_effect(Effect::MessagesReceived { user, messages })
     }
 
-    /// A client has confirmed messages, so none of its user's other clients has to. They can also be in
-    /// the offline queue, if another session that had them was evicted.
+    /// Records a client's acknowledgements, so that the user's other clients need not acknowledge
+    /// the same messages. Those can also be in the offline queue, if another session that had them
+    /// was evicted.
     pub(super) fn confirm(&mut self, cx: &Context, session: &Session, count: u64) -> Output {
         let confirmed = session.deliveries.confirmed(count);
         let Some(user) = session.jid.node().filter(|_| !confirmed.is_empty()) else {
             return Output::default();
         };
-        // Also those of a node that is gone: what they leave behind is counted when they end.
+        // Includes the hidden sessions of a dead node, whose unacknowledged messages are
+        // redelivered when they are removed.
         let counts = |one: &&Arc<Session>| cx.format >= 2 || self.is_visible(one);
         let all = self.by_user.get(user).into_iter().flat_map(OrdMap::values);
         let all: Vec<_> = all.filter(counts).cloned().collect();
@@ -213,7 +217,7 @@ impl Sessions {
         })
     }
 
-    /// Ends the session of a client that has confirmed so many messages.
+    /// Records a client's final acknowledgements and ends its session.
     pub(super) fn close(&mut self, cx: &Context, activity: &Activity, reason: EndReason) -> Output {
         let (jid, serial) = (&activity.jid, activity.serial);
         let mut output = Output::default();

@@ -1,4 +1,4 @@
-//! Finds and counts sessions. Those of a node that is gone are not there for readers.
+//! Finds and counts sessions. The sessions of a dead node are hidden from readers.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::base::jid::Jid;
 use crate::state::beginning::beginning;
 
 impl Sessions {
-    /// All sessions, even if their nodes are gone.
+    /// All sessions, including those of dead nodes.
     #[cfg(test)]
     pub fn with_hidden(&self) -> impl Iterator<Item = &Arc<Session>> {
         self.by_user.values().flat_map(OrdMap::values)
@@ -21,23 +21,24 @@ impl Sessions {
         self.stored(jid).filter(|session| self.is_visible(session))
     }
 
-    /// The current form of a session from an event or another state. `None` if it has ended.
+    /// The current version of a session taken from an event or an older state. `None` if it has
+    /// ended.
     pub fn latest(&self, session: &Session) -> Option<&Arc<Session>> {
         self.get(&session.jid)
             .filter(|one| one.serial == session.serial)
     }
 
-    /// The sessions of a user, by resource.
+    /// The sessions of a user, sorted by resource.
     pub fn of(&self, username: &str) -> impl Iterator<Item = &Arc<Session>> {
         let sessions = self.by_user.get(username).into_iter();
         let sessions = sessions.flat_map(OrdMap::values);
         sessions.filter(|session| self.is_visible(session))
     }
 
-    /// The number of the last message that came through the log from this session, even if it has
-    /// ended lately.
+    /// The number of the last message that was committed from this session, even if it has recently
+    /// ended.
     pub fn last_message(&self, username: &str, serial: u64) -> Option<u64> {
-        // Also one whose node has just gone: it is removed soon.
+        // Includes the hidden sessions of a dead node that have not been removed yet.
         let open = self.by_user.get(username).into_iter();
         let mut open = open.flat_map(OrdMap::values);
         let open = open.find(|session| session.serial == serial);
@@ -46,13 +47,13 @@ impl Sessions {
             .or_else(|| ended().map(|(_, last)| *last))
     }
 
-    /// All sessions, by user and resource.
+    /// All sessions, sorted by user and resource.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Session>> {
         let sessions = self.by_user.values().flat_map(OrdMap::values);
         sessions.filter(|session| self.is_visible(session))
     }
 
-    /// The sessions behind `jid`, or all of them, by user and resource.
+    /// The sessions after `jid`, or all of them, sorted by user and resource.
     pub fn after<'s>(
         &'s self,
         jid: Option<&Jid>,
@@ -68,7 +69,7 @@ impl Sessions {
         sessions.filter(|session| self.is_visible(session))
     }
 
-    /// How many users have sessions.
+    /// The number of users with sessions.
     pub fn users(&self) -> usize {
         self.by_user.len()
     }
@@ -83,14 +84,14 @@ impl Sessions {
         self.counts().map(|(_, count)| count).sum()
     }
 
-    /// How many sessions a node has.
+    /// The number of sessions on a node.
     pub fn len_on(&self, node: Uuid) -> usize {
         let here = self.counts().filter(|(on, _)| *on == node);
         here.map(|(_, count)| count).sum()
     }
 
-    /// An incarnation that is over and of which sessions are left. The leader must declare it down
-    /// again and again.
+    /// An ended incarnation that still has sessions. The leader keeps declaring it down until none
+    /// are left.
     pub fn orphaned(&self) -> Option<(Uuid, u64)> {
         let incarnation = self.over.get_min()?;
         let on_node = self.by_incarnation.get(incarnation)?;

@@ -1,8 +1,8 @@
-//! Sessions: which clients are connected, to which node, and with which presence.
+//! Client sessions: which clients are connected to which node, and with which presence.
 //!
-//! Every node knows all sessions. The connection itself belongs to one incarnation of one node.
-//! When that is over, nobody sees its sessions any more. They are removed in slices, for there may
-//! be many, and other log entries must not wait for them.
+//! Every node knows all sessions, but each connection belongs to one incarnation of one node. When
+//! that incarnation ends, its sessions are hidden immediately. They are then removed in slices,
+//! because there may be many and other log entries must not wait for them.
 
 #[cfg(test)]
 pub mod arbitrary;
@@ -52,12 +52,11 @@ pub struct Sessions {
     by_user: TrackedMap<Localpart, OrdMap<Resource, Arc<Session>>>,
     /// Derived from `by_user`.
     by_incarnation: OrdMap<u64, OnNode>,
-    /// Incarnations that are over, and of which sessions are left. Readers do not see these.
+    /// Ended incarnations that still have sessions. Those sessions are hidden from readers.
     over: OrdSet<u64>,
-    /// Serials of sessions that have ended, and the number of the last message of each. The oldest
-    /// is first.
+    /// The serial and the last message number of recently ended sessions, oldest first.
     ended: Vector<(u64, u64)>,
-    /// When each user was here last. Those who never were are missing.
+    /// When each user was last online. Users who never were have no entry.
     seen: OrdMap<Localpart, Timestamp>,
 }
 
@@ -66,12 +65,12 @@ impl Sessions {
         self.over.is_empty() || !self.over.contains(&session.incarnation)
     }
 
-    /// The session of a full JID, even if its node is gone.
+    /// The session of a full JID, even if its node is down.
     fn stored(&self, jid: &Jid) -> Option<&Arc<Session>> {
         self.by_user.get(jid.node()?)?.get(jid.resource.as_ref()?)
     }
 
-    /// Adds a session, or replaces one by a newer form of itself.
+    /// Adds a session, or replaces it with an updated version.
     fn put(&mut self, session: Arc<Session>) {
         let jid = &session.jid;
         let (Some(name), Some(resource)) = (jid.bare.localpart(), jid.resource.clone()) else {

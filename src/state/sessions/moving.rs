@@ -1,7 +1,7 @@
-//! Sessions that go on at another node, because their clients have come there.
+//! Moves a session to the node at which its client resumes the stream (XEP-0198).
 //!
-//! The index of the log entry decides which node writes to the client: the old one whatever happened
-//! before, the new one the rest. So nothing is lost and nothing comes twice.
+//! The index of the log entry decides which node writes to the client: the old node handles all
+//! earlier events, the new one all later ones. So no stanza is lost or duplicated.
 
 use std::sync::Arc;
 
@@ -14,17 +14,17 @@ use crate::state::{Context, Effect, Event, Facts, Output, Refusal};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
     pub session: Named,
-    /// The incarnation of the node that has the session. If that is another one by now, nothing
-    /// happens.
+    /// The incarnation that currently holds the session. If the session has moved since, the
+    /// command is refused.
     pub from: u64,
-    /// The node that takes it.
+    /// The node that takes over the session.
     pub node: Uuid,
     /// The incarnation of that node.
     pub incarnation: u64,
 }
 
 impl Sessions {
-    /// The session sleeps until its client has resumed it at the new node.
+    /// The session stays detached until its client has resumed it at the new node.
     pub(super) fn relocate(
         &mut self,
         cx: &Context,

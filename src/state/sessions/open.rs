@@ -1,4 +1,4 @@
-//! Opening a session: who may, and what becomes of an older session with the same JID.
+//! Opens a session: admission checks, limits, and conflicts with an older session of the same JID.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use crate::base::jid::{Jid, Localpart};
 use crate::state::devices::DeviceLogin;
 use crate::state::{Context, Effect, Event, Facts, Output, Question, Refusal, Reply};
 
-/// How many sessions a user can have, whatever the proposer allows.
+/// The hard limit on sessions per user, regardless of the limit in the command.
 pub const PER_USER_MAX: usize = 100;
-/// How many sessions there can be.
+/// The maximum number of sessions in the cluster.
 pub const SESSIONS_MAX: usize = 1_000_000;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -33,15 +33,15 @@ pub struct NewSession {
     pub secure: bool,
     /// See [`Session::anonymous`].
     pub anonymous: bool,
-    /// Whether an older session of the same JID ends. Otherwise the new one is refused.
+    /// Whether an existing session with the same JID is closed. Otherwise the new one is refused.
     pub replace: bool,
-    /// How many sessions the user may have. It comes from a system property, so all nodes must get
-    /// it from here.
+    /// The maximum number of sessions of the user. It comes from a system property, and is part of
+    /// the command so that all nodes apply the same value.
     pub limit: u32,
     /// See [`Session::carbons`].
     #[serde(with = "Since::<2>")]
     pub carbons: bool,
-    /// The device that has logged in, if the client has named it.
+    /// The device that logged in, if the client identified it.
     #[serde(with = "Since::<2>")]
     pub device: Option<Box<DeviceLogin>>,
 }
@@ -56,14 +56,14 @@ impl NewSession {
         questions
     }
 
-    /// Asks for the token that stood for the password.
+    /// The lookup that validates the token that the client presented instead of a password.
     fn token(&self) -> Option<Question> {
         let (name, login) = (self.jid.bare.localpart()?, self.device.as_ref()?);
         let shown = login.shown.clone()?;
         Some(Question::TokenCounts(name, login.id, shown))
     }
 
-    /// The user, who may log in.
+    /// Checks that the user may log in, and returns the username.
     fn user(&self, cx: &Context, facts: &Facts) -> Result<Localpart, Refusal> {
         let name = self.jid.bare.local_user(&cx.domain);
         let Some(name) = name.filter(|_| self.jid.resource.is_some()) else {
@@ -122,14 +122,15 @@ impl Sessions {
             true => Vec::new(),
             false => self.to_evict(cx, &name, limit)?,
         };
-        // One that readers do not see is there if its node is gone.
+        // A hidden session of a dead node may still hold this JID.
         let old = self.stored(&new.jid).cloned().into_iter().collect();
         let reason = if exists {
             EndReason::Conflict
         } else {
             EndReason::NodeGone
         };
-        // Evicted sessions go first, so that they inherit no unconfirmed messages from the old one.
+        // Evicted sessions go first, so that they inherit no unacknowledged messages from the old
+        // one.
         let mut output = self.evict(evicted);
         output.append(self.end(old, reason));
         let session = Arc::new(Session {

@@ -1,4 +1,5 @@
-//! Which clients of a user get a message (RFC 6121 §8.5), and which ones a copy (XEP-0280).
+//! Selects the sessions that receive a message (RFC 6121 §8.5) and those that get a carbon copy
+//! (XEP-0280).
 
 use std::sync::Arc;
 
@@ -8,8 +9,8 @@ use crate::state::blocks::{Filter, StanzaKind};
 use crate::state::messages::Message;
 use crate::state::{Effect, Mark, Output};
 
-/// Those of the user's `sessions` that get a message to `to`. Without any, the message waits for
-/// the user. `None` if it was for one client alone, which has gone.
+/// The user's `sessions` that receive a message addressed to `to`. If there are none, it becomes an
+/// offline message. `None` if it was only for one resource, which is not connected.
 pub fn recipients(sessions: &[Arc<Session>], to: &Jid, is_chat: bool) -> Option<Vec<Arc<Session>>> {
     if to.resource.is_some() {
         let named = sessions.iter().find(|session| session.jid == *to);
@@ -24,8 +25,8 @@ pub fn recipients(sessions: &[Arc<Session>], to: &Jid, is_chat: bool) -> Option<
     Some(available.cloned().collect())
 }
 
-/// Those of the user's `sessions` that get a copy of what the `recipients` get. A message that waits
-/// comes by itself to who is about to become available.
+/// The user's `sessions` that get a carbon copy of a message to `recipients`. An offline message is
+/// not copied to sessions that are not available yet, because they will receive the message itself.
 pub fn copied(
     sessions: &[Arc<Session>],
     from: &Jid,
@@ -42,8 +43,8 @@ pub fn copied(
 /// The recipients of a message, and the sessions that get a copy.
 type Targets = (Vec<Arc<Session>>, Vec<Arc<Session>>);
 
-/// Leaves out the sessions whose privacy lists deny a message. `None` if all recipients deny it, or if
-/// it would wait and the default list denies it.
+/// Removes the sessions whose privacy lists deny a message. `None` if all recipients deny it, or if
+/// it would be an offline message and the default list denies it.
 pub fn permitted(
     filter: &Filter,
     mut recipients: Vec<Arc<Session>>,
@@ -58,7 +59,7 @@ pub fn permitted(
 }
 
 impl Sessions {
-    /// Brings a message to these clients of its recipient.
+    /// Routes a message to these sessions of its recipient.
     pub(super) fn route_to(
         &self,
         message: Arc<Message>,
@@ -78,7 +79,7 @@ impl Sessions {
         })
     }
 
-    /// The sessions that get a message which is for an account of this server.
+    /// Routes a message to the sessions of a local account.
     pub(super) fn route(&self, message: Arc<Message>, filter: &Filter) -> Output {
         let Some(user) = message.to.bare.localpart() else {
             return Output::default();

@@ -1,4 +1,4 @@
-//! When people were here last (XEP-0012): noted when a session of theirs begins, and when one ends.
+//! Last activity (XEP-0012): when each user was last online, updated when a session opens or ends.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use crate::base::clock::Timestamp;
 use crate::base::jid::Localpart;
 use crate::state::{Context, Effect, Facts, Output};
 
-/// When a user was somewhere last.
+/// When a user was last online, here or on another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
     pub user: Localpart,
@@ -15,7 +15,7 @@ pub struct Seen {
 }
 
 impl Sessions {
-    /// When a user was here last. Whoever has a session still is.
+    /// When a user last opened or ended a session. A user with an open session is still online.
     pub fn last_seen(&self, username: &str) -> Option<Timestamp> {
         self.seen.get(username).copied()
     }
@@ -26,7 +26,8 @@ impl Sessions {
         }
     }
 
-    /// Notes the ends that follow from a change. Whoever is not known has no account any more.
+    /// Updates the last-seen times for the sessions that a change has ended. Users without an entry
+    /// no longer have an account.
     pub(super) fn note_ends(&mut self, cx: &Context, output: &Output) {
         let departures = output.effects.iter().filter_map(|effect| match effect {
             Effect::SessionsEnded { departures, .. } => Some(departures),
@@ -39,7 +40,7 @@ impl Sessions {
         }
     }
 
-    /// Takes over what another server knew. Who was here since stays as he is.
+    /// Imports last-seen times from another server. A later local time is kept.
     pub(super) fn take_over(&mut self, others: Vec<Seen>, facts: &Facts) {
         for Seen { user, at } in others {
             if facts.user(&user).is_some() && self.last_seen(&user).is_none_or(|own| own < at) {

@@ -1,4 +1,4 @@
-//! One session of a client.
+//! The replicated record of a client session and its presence.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,9 +11,9 @@ use crate::base::clock::Timestamp;
 use crate::base::formats::Since;
 use crate::base::jid::Jid;
 
-/// The longest status text, in characters. A longer one is cut.
+/// Maximum length of a status text, in characters. Longer texts are truncated.
 pub const STATUS_MAX: usize = 1024;
-/// The most text of other children of a presence, in bytes. More is refused.
+/// Maximum size of a presence's other child elements, in bytes. A larger presence is refused.
 pub const CHILDREN_MAX: usize = 4096;
 
 /// RFC 6121 §4.7.2.1.
@@ -28,11 +28,11 @@ pub enum Show {
     Dnd,
     /// Extended away.
     Xa,
-    /// A text that the RFC does not know.
+    /// A value that the RFC does not define.
     Unknown,
 }
 
-/// What a client last said about its availability.
+/// The last presence that a client sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Presence {
     /// Whether the client has sent initial presence, and no unavailable presence since.
@@ -41,13 +41,13 @@ pub struct Presence {
     pub status: Option<Box<str>>,
     /// RFC 6121 §4.7.2.3.
     pub priority: i8,
-    /// All other children as canonical XML: capabilities, the hash of an avatar and the like. At
-    /// most [`CHILDREN_MAX`].
+    /// All other child elements as canonical XML, such as entity capabilities and the avatar hash.
+    /// At most [`CHILDREN_MAX`] bytes.
     pub children: Option<Arc<str>>,
 }
 
 impl Presence {
-    /// With a status that is not too long.
+    /// Truncates the status to [`STATUS_MAX`] characters.
     pub(super) fn bounded(mut self) -> Self {
         if let Some(status) = &self.status
             && let Some((cut, _)) = status.char_indices().nth(STATUS_MAX)
@@ -62,15 +62,13 @@ impl Presence {
 pub struct Session {
     /// The full JID.
     pub jid: Jid,
-    /// The log index at which the session was opened. A later session of the same JID has another
-    /// one.
+    /// The log index at which the session was opened. Distinguishes sessions with the same JID.
     pub serial: u64,
-    /// The node that has the connection.
+    /// The node that holds the connection.
     pub node: Uuid,
     /// The incarnation of that node.
     pub incarnation: u64,
-    /// The number by which that node knows the stream. It stays the same when the stream is
-    /// resumed.
+    /// The stream's id on that node. Unchanged by stream resumption.
     pub stream: u64,
     /// The client's address, if it is known.
     pub address: Option<IpAddr>,
@@ -79,13 +77,12 @@ pub struct Session {
     /// Whether the user has no account.
     pub anonymous: bool,
     pub opened: Timestamp,
-    /// When the client last sent something. Nodes tell this from time to time.
+    /// When the client last sent something. Nodes report this periodically.
     pub active: Timestamp,
-    /// Since when the connection is lost, if the client may still resume the stream (XEP-0198).
+    /// When the connection was lost, if the client may still resume the stream (XEP-0198).
     pub detached: Option<Timestamp>,
     pub presence: Presence,
-    /// Whether the client wants copies of messages from and to other clients of its user
-    /// (XEP-0280).
+    /// Whether the client has enabled message carbons (XEP-0280).
     pub carbons: bool,
     /// The number of the last message that the client has sent through the log, or 0. See
     /// [`NewMessage::number`](crate::state::messages::NewMessage::number).
@@ -106,13 +103,13 @@ impl Session {
 /// Why a session has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EndReason {
-    /// The client has left.
+    /// The client disconnected.
     Closed,
     /// An administrator ended it, or the account is deleted, renamed or locked (stream error
     /// `not-authorized`).
     NotAuthorized,
-    /// A newer session has taken the JID (stream error `conflict`).
+    /// A newer session bound the same JID (stream error `conflict`).
     Conflict,
-    /// The node that had the connection is gone, or has started again.
+    /// The node that held the connection went down or restarted.
     NodeGone,
 }

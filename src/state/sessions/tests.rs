@@ -45,7 +45,7 @@ fn number(applied: Applied) -> u64 {
     }
 }
 
-/// Opens `ann/phone` and the like; its serial.
+/// Opens a session such as `ann/phone` and returns its serial.
 fn open(world: &mut World, text: &str) -> u64 {
     let new = new_session(world, text);
     number(world.apply(Command::Open(new)))
@@ -273,7 +273,7 @@ fn a_session_moves_once_and_stays_the_same() {
     let session = Arc::clone(session);
     assert_eq!(moved.events, [Event::SessionMoved { before, session }]);
     assert!(world.apply(Command::Move(to)).outcome.is_err());
-    // The end of its old node does not matter any more.
+    // The session survives its old node going down.
     let down = nodes::Command::Down {
         node: NODE,
         incarnation: world.state.nodes.get(NODE).unwrap().incarnation,
@@ -347,7 +347,7 @@ fn sessions_end_with_their_account() {
     }
 }
 
-/// Five sessions on a node that has started again since.
+/// Five sessions on a node that has since restarted.
 fn orphans() -> (World, nodes::Command) {
     let mut world = world();
     for n in 0..5 {
@@ -475,7 +475,7 @@ fn a_user_was_here_last_when_his_last_client_left() {
     };
     assert_eq!(seen(&world, "ann"), None);
     world.apply(take_over(5));
-    assert_eq!(seen(&world, "ann"), Some(5), "at another server");
+    assert_eq!(seen(&world, "ann"), Some(5), "imported from another server");
     open(&mut world, "ann/phone");
     world.apply(kick("ann", None));
     let left = i64::try_from(world.state.index).unwrap() * 1000;

@@ -1,4 +1,4 @@
-//! Random proposals. They use few names, so that they affect each other.
+//! Proptest strategies for proposals. They draw from few names, so that commands interact.
 
 use std::sync::Arc;
 
@@ -80,7 +80,7 @@ pub fn any_command() -> BoxedStrategy<Command> {
     .boxed()
 }
 
-/// An effect on something that random commands name.
+/// An effect on an object that the random commands also use.
 pub fn effect() -> impl Strategy<Value = Effect> {
     let message = || messages::arbitrary::message().prop_map(Arc::new);
     let session = || {
@@ -242,7 +242,7 @@ pub fn effect() -> impl Strategy<Value = Effect> {
     ]
 }
 
-/// Writes no files about failures, for the seed is in the message.
+/// Disables failure persistence files: the failure message contains the seed.
 pub fn config(cases: u32) -> ProptestConfig {
     ProptestConfig {
         failure_persistence: None,
@@ -261,7 +261,7 @@ pub fn proposal() -> impl Strategy<Value = Proposal> {
     )
 }
 
-/// One proposal in four has limits that random commands reach.
+/// One proposal in four gets quotas low enough for random commands to reach.
 fn low_quotas(id: u128) -> QuotaLimits {
     let limit = |quota| match quota {
         Quota::Rooms | Quota::PubSubNodes | Quota::PubSubAffiliations => (quota, 2),
@@ -274,7 +274,7 @@ fn low_quotas(id: u128) -> QuotaLimits {
         .collect()
 }
 
-/// It is always true.
+/// A precondition that always holds.
 fn no_such_group() -> Box<Precondition> {
     Box::new(Precondition {
         item: Some(Item::Group("none".into())),
@@ -296,7 +296,7 @@ fn some_properties() -> impl Strategy<Value = Vec<users::Property>> {
     prop::collection::vec(("[ab]", "[a-z]{0,2}"), 0..3)
 }
 
-/// Own keys, or the weaker ones of another server.
+/// Native SCRAM credentials, or a weak hash imported from another server.
 fn verifier() -> impl Strategy<Value = Verifier> {
     let weak = Credential::new(&[7; 24], 4096, &[1; 20], &[2; 20]).unwrap();
     let keys = vec![Verifier::nobody(4096), Verifier::new(weak, None)];
@@ -402,7 +402,7 @@ fn import() -> impl Strategy<Value = audit::Command> {
     })
 }
 
-/// Jobs have the log index of their beginning as their number.
+/// A job's number is the log index of its `Begin` command.
 fn job() -> impl Strategy<Value = jobs::Command> {
     let user = user().prop_filter("lines are in format 2", |command| {
         encoding::encode(2, command).is_ok()

@@ -1,5 +1,5 @@
-//! The list of ways in which an API key or an assistant could get more rights than were given. All are
-//! refused by the log.
+//! Privilege escalation attempts by API keys and delegated administrators. The state machine
+//! refuses all of them.
 
 use super::{World, arbitrary, name};
 use crate::base::clock::Timestamp;
@@ -49,8 +49,8 @@ fn entrust(username: &str, rights: Option<Rights>) -> Users {
     Users::Entrust(Trust { jid, rights })
 }
 
-/// Ann is an administrator, bob is not. The key `root` and the assistant Zed have all scopes, the key
-/// `few` and the assistant Kim only some.
+/// Ann is an administrator and Bob is not. The key `root` and the delegated administrator Zed have
+/// all scopes; the key `few` and the delegated administrator Kim have only some.
 fn world() -> World {
     let mut world = World::with_users(&["ann", "bob", "zed", "kim"]);
     let admins = Properties::Set {
@@ -68,7 +68,7 @@ fn world() -> World {
     world
 }
 
-/// A key and an assistant with the same rights.
+/// An API key and a delegated administrator with the same permissions.
 fn callers(key: &str, assistant: &str) -> [Authority; 2] {
     [
         Authority::Key(key.into()),
@@ -193,7 +193,7 @@ fn gives_no_more_than_it_has(caller: &Authority) {
         update("few", more()).into(),
         rotate("root").into(),
         entrust("bob", Some(more())).into(),
-        // His rights would come with his password.
+        // Setting Zed's password would give access to Zed's permissions.
         new_password("zed"),
         rename("zed", "zoe"),
     ] {
@@ -335,7 +335,7 @@ fn a_key_loses_what_the_assistant_loses_who_has_made_it() {
         let key = || Authority::Key("own".into());
         let outcome = apply(&mut world, key(), arbitrary::create("cyd"));
         assert_eq!(outcome.err(), refusal, "{ends:?}");
-        // An administrator can take the key over.
+        // An administrator can take ownership of the key.
         let update = Keys::Update {
             name: "own".into(),
             rights: rights(&[Area::Users]),

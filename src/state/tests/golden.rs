@@ -1,9 +1,9 @@
-//! Golden files: a log as it was once written, and the records that it led to.
+//! Golden files: a stored log and the records that applying it produced.
 //!
-//! Reading them proves that stored bytes keep their meaning. Each line has the bytes in
-//! hexadecimal, and a text for people that no test reads, so names can change. There is a folder for
-//! each format, and the files of a released one never change. `cargo test --lib -- --ignored
-//! write_golden` writes those of the newest.
+//! They prove that stored bytes keep their meaning. Each line has the bytes in hexadecimal,
+//! followed by a human-readable description that no test reads, so names can change. Each format
+//! has its own directory, and the files of a released format never change. `cargo test --lib --
+//! --ignored write_golden` writes the files of the newest format.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ use crate::state::{
     Applied, Command, Ledger, LogEntry, Proposal, State, messages, nodes, rooms, sessions,
 };
 
-/// What one format has left behind.
+/// The golden files of one format.
 struct Golden {
     format: u8,
     log: &'static str,
@@ -71,7 +71,7 @@ fn records(format: u8, state: &State) -> Vec<Vec<u8>> {
     state.records_in(format).map(with_number).collect()
 }
 
-/// Tells the first difference only.
+/// Reports only the first difference.
 fn same(now: &[Vec<u8>], then: &[Vec<u8>]) {
     for (line, (now, then)) in now.iter().zip(then).enumerate() {
         assert_eq!(now, then, "line {}", line + 1);
@@ -114,7 +114,7 @@ fn a_stored_audit_log_is_unchanged() {
     }
 }
 
-/// Two clients meet in a room. Random commands would seldom get that far.
+/// Two clients join a room. Random commands would rarely get that far.
 fn first_commands() -> Vec<Command> {
     let node = Uuid::from_u128(9);
     let up = nodes::Command::Up {
@@ -219,7 +219,7 @@ fn first_commands() -> Vec<Command> {
     ]
 }
 
-/// A log of random proposals: of each kind of command, some that succeed.
+/// A log of random proposals, with a few successful commands of each kind.
 fn proposals() -> Vec<Proposal> {
     const OF_EACH_KIND: usize = 6;
     let mut runner = TestRunner::deterministic();

@@ -1,5 +1,5 @@
-//! All collections together: the same log entries must give the same state, however they are
-//! applied.
+//! Determinism tests across all collections: the same log entries must produce the same state,
+//! however they are applied.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 pub mod arbitrary;
@@ -21,7 +21,7 @@ use super::{
 };
 pub use world::{World, empty, name, writing};
 
-/// All records but the outcomes of requests.
+/// All records except cached request outcomes.
 fn records(state: &State) -> Vec<(u8, Vec<u8>)> {
     let all = state.records();
     all.filter(|(collection, _)| *collection != 0).collect()
@@ -44,7 +44,6 @@ proptest! {
         prop_assert_eq!(&LogEntry::decode(&entry.encode().unwrap()).unwrap(), &entry);
     }
 
-    /// D4.
     #[test]
     fn a_snapshot_and_the_rest_of_the_log_give_the_whole_state(proposals in arbitrary::proposals(60), cut in 0_usize..60) {
         let cut = cut.min(proposals.len());
@@ -61,7 +60,6 @@ proptest! {
         prop_assert_eq!(applied(&proposals).checksum(), restored.checksum());
     }
 
-    /// D6.
     #[test]
     fn a_retry_gets_the_first_outcome_and_changes_nothing(proposals in arbitrary::proposals(40), again in 0_usize..40) {
         prop_assume!(!proposals.is_empty());
@@ -106,7 +104,8 @@ proptest! {
     #[test]
     fn a_deleted_user_leaves_nothing_behind(proposals in arbitrary::proposals(60)) {
         let mut world = World { state: applied(&proposals) };
-        // Requests that wait in a job can name anybody, like those that have not been sent yet.
+        // Requests queued in a job may name any user, just like requests that have not been sent
+        // yet.
         let numbers: Vec<u64> = world.state.jobs.iter().map(|(number, _)| number).collect();
         for number in numbers {
             world.apply(jobs::Command::Stop(number));
@@ -120,7 +119,8 @@ proptest! {
         }
     }
 
-    /// The transaction tells followers only. One that reacts but is not listed would never get it.
+    /// A transaction delivers an effect only to the collections listed as its followers, so an
+    /// unlisted collection that handles it would never receive it.
     #[test]
     fn only_followers_react_to_an_effect(proposals in arbitrary::proposals(60), effect in arbitrary::effect()) {
         let mut state = applied(&proposals);

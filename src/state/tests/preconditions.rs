@@ -1,4 +1,4 @@
-//! Preconditions are decided by the log.
+//! Preconditions (`If-Match`, `If-None-Match`) are evaluated by the state machine.
 
 use proptest::prelude::*;
 

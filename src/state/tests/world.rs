@@ -1,4 +1,4 @@
-//! A state to try commands on.
+//! Test fixture: a state to apply commands to.
 
 use uuid::Uuid;
 
@@ -29,7 +29,7 @@ impl Default for World {
     }
 }
 
-/// The beginning of a cluster that writes this format.
+/// The initial state of a cluster that writes `format`.
 pub fn writing(format: u8) -> State {
     State {
         nodes: nodes::Nodes::writing(format),
@@ -37,7 +37,7 @@ pub fn writing(format: u8) -> State {
     }
 }
 
-/// The beginning of a cluster that writes the newest format.
+/// The initial state of a cluster that writes the newest format.
 pub fn empty() -> State {
     writing(formats::NEWEST)
 }
@@ -62,7 +62,7 @@ impl World {
         self.state.apply(index, proposal.into())
     }
 
-    /// Writes this audit entry.
+    /// Writes an audit entry with this summary.
     pub fn audited(&mut self, summary: &str) -> Applied {
         let entry = audit::NewEntry {
             username: "root".into(),
@@ -98,7 +98,7 @@ impl World {
     }
 }
 
-/// As an entry that is no retry.
+/// Wraps the proposal in an entry that is never refused as a late retry.
 impl From<Proposal> for LogEntry {
     fn from(proposal: Proposal) -> Self {
         Self {

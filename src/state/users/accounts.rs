@@ -1,4 +1,4 @@
-//! The accounts by name, with a count of those that have weak keys alone, and the assistants.
+//! Accounts by username, with counters and an index of delegated administrators.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::base::jid::Localpart;
 pub struct Accounts {
     by_name: TrackedMap<Localpart, Arc<User>>,
     without_sha256: usize,
-    /// Those with rights.
+    /// The accounts that have delegated permissions.
     assistants: OrdSet<Localpart>,
     of_directory: usize,
 }
@@ -29,7 +29,7 @@ impl Accounts {
         self.by_name.tracked()
     }
 
-    /// How many accounts [lack](User::lacks_sha256) the better keys.
+    /// How many accounts [lack](User::lacks_sha256) SCRAM-SHA-256 credentials.
     pub fn without_sha256(&self) -> usize {
         self.without_sha256
     }
@@ -39,7 +39,7 @@ impl Accounts {
         self.of_directory
     }
 
-    /// The names of all assistants, in order.
+    /// The usernames of all delegated administrators, in order.
     pub fn assistants(&self) -> impl Iterator<Item = &Localpart> {
         self.assistants.iter()
     }
@@ -69,7 +69,7 @@ impl Accounts {
     }
 }
 
-/// For reading alone, so that nothing changes past the count.
+/// Read-only access, so that no change can bypass the counters.
 impl Deref for Accounts {
     type Target = TrackedMap<Localpart, Arc<User>>;
 

@@ -1,4 +1,4 @@
-//! Assistants: users who can do a part of what administrators can do.
+//! Delegated administrators: users with a subset of an administrator's permissions.
 
 use std::sync::Arc;
 
@@ -11,14 +11,14 @@ use crate::state::{Context, Effect, Facts, Output, Question, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Trust {
-    /// A user of this server.
+    /// A local user.
     pub jid: BareJid,
-    /// `None` takes all away.
+    /// `None` revokes all permissions.
     pub rights: Option<Rights>,
 }
 
 impl Users {
-    /// All assistants, by name.
+    /// All delegated administrators, ordered by username.
     pub fn assistants(&self) -> impl Iterator<Item = (&Localpart, &Arc<Rights>)> {
         let names = self.by_name.assistants();
         names.filter_map(|name| Some((name, self.get(name)?.rights.as_ref()?)))
@@ -48,7 +48,7 @@ impl Users {
         }))
     }
 
-    /// Who becomes an administrator is no assistant any more.
+    /// Drops the delegated permissions of a user who has become a full administrator.
     pub(super) fn promote(&mut self, username: &Localpart) {
         let user = self.get(username).filter(|user| user.rights.is_some());
         let Some(user) = user.cloned() else {

@@ -1,5 +1,5 @@
-//! Accounts of people from the company's directory. The leader looks there, and tells here who has
-//! come, changed and left.
+//! Accounts synced from an LDAP directory. The leader reads the directory and proposes the users
+//! that were added, changed or removed.
 
 use std::sync::Arc;
 
@@ -17,24 +17,24 @@ use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
 /// A hash of the attribute that identifies a directory entry for life, such as `entryUUID`.
 pub type EntryId = [u8; 16];
 
-/// What the directory says of an account that comes from it.
+/// The directory's data for a synced account.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The distinguished name, by which the user logs in there.
+    /// The distinguished name that the user binds with.
     pub dn: Box<str>,
-    /// Changes with anything that is taken over.
+    /// A digest of all synced attributes.
     pub digest: [u8; 16],
-    /// When the password was changed, as the directory writes it. Empty if it does not tell.
+    /// The password change timestamp, in the directory's own format. Empty if it provides none.
     pub password: Box<str>,
-    /// Whether nobody can log in there.
+    /// Whether the account is disabled in the directory.
     pub disabled: bool,
-    /// Whether the vCard is made there, too.
+    /// Whether the vCard is mapped from the directory too.
     pub has_vcard: bool,
-    /// Since when the directory lacks the entry.
+    /// Since when the entry has been missing from the directory.
     pub gone: Option<Timestamp>,
-    /// When a password was last right there. The account has its keys since.
+    /// When the directory last accepted a password. The account has cached its credentials since.
     pub verified: Option<Timestamp>,
-    /// The SHA-1 of the picture that comes from there. Without one people publish their own.
+    /// The SHA-1 of the directory's photo. If there is none, users publish their own avatar.
     pub photo: Option<Arc<str>>,
     /// `None` if the directory provides no id, or the account has not been synced since format 3.
     #[serde(with = "Since::<3>")]
@@ -57,7 +57,7 @@ pub struct OwnPhoto {
     pub kind: String,
     /// In Base64.
     pub data: String,
-    /// Who could see it.
+    /// The access model it was published with.
     pub access: AccessModel,
 }
 
@@ -100,7 +100,7 @@ impl Entry {
     }
 }
 
-/// Somebody as the directory has him now.
+/// A user as currently found in the directory.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Person {
     pub username: Localpart,
@@ -114,18 +114,18 @@ pub struct Person {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Renewal {
     pub people: Vec<Person>,
-    /// Whether local accounts of their names are theirs from now on. Otherwise those stay as they
-    /// are.
+    /// Whether local accounts with the same usernames become directory accounts. Otherwise they are
+    /// left unchanged.
     pub adopts: bool,
 }
 
-/// A password was right in the directory.
+/// A password that the directory has accepted.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Verified {
     pub username: Localpart,
-    /// See [`Entry::password`]. If it is another one by now, this was an old password.
+    /// See [`Entry::password`]. If that has changed since, the verified password is out of date.
     pub password: Box<str>,
-    /// Its keys. `None` keeps those that there are.
+    /// SCRAM credentials for the password. `None` keeps the cached ones.
     pub verifier: Option<Verifier>,
     /// The cached credentials, if the password did not match them: it has been changed.
     #[serde(with = "Since::<3>")]
@@ -140,19 +140,19 @@ pub struct EntryRename {
     pub to: Localpart,
 }
 
-/// No password fits.
+/// Credentials that match no password.
 fn no_keys() -> Verifier {
     Verifier::nobody(DEFAULT_ITERATIONS)
 }
 
 impl User {
-    /// Whether somebody can log in with a password that is kept here. The directory can take over all
-    /// other accounts, such as those that came from another server without their passwords.
+    /// Whether the account has a locally stored password. A directory sync can adopt any other
+    /// account, such as one imported from another server without its password.
     pub fn is_local(&self) -> bool {
         self.entry.is_none() && self.verifier != no_keys()
     }
 
-    /// What entity tags are made of. A login is no change.
+    /// The value that the ETag is computed from. It omits what a directory login changes.
     pub(super) fn lasting(&self) -> Self {
         let mut user = self.clone();
         if let Some(entry) = &mut user.entry {
@@ -257,7 +257,7 @@ impl Users {
         self.rename(cx, from, to, raw_username, Changes::default())
     }
 
-    /// The directory lacks these people.
+    /// Marks these users as missing from the directory.
     pub(super) fn miss(&mut self, cx: &Context, people: Vec<Localpart>) -> Output {
         let mut output = Output::default();
         let mut count = 0;
@@ -271,7 +271,7 @@ impl Users {
             let was_closed = entry.is_closed();
             let entry = Arc::make_mut(entry);
             (entry.gone, entry.verified) = (Some(cx.at), None);
-            // Whatever it says when it comes back is news.
+            // Clearing the digest forces a sync if the entry reappears.
             entry.digest = [0; 16];
             user.verifier = no_keys();
             output.effects.extend(expelled(&username));
@@ -285,8 +285,8 @@ impl Users {
         output
     }
 
-    /// Keeps the keys of a password for the time when the directory is down. If they replace
-    /// those of another password, its sessions and tokens are revoked.
+    /// Caches a password's SCRAM credentials for directory outages. If they replace those of
+    /// another password, its sessions and tokens are revoked.
     pub(super) fn remember(&mut self, cx: &Context, verified: Verified) -> Output {
         let Verified {
             username,
@@ -323,7 +323,7 @@ impl Users {
     }
 }
 
-/// Whoever is logged in with the old password has to log in again.
+/// Effects that force clients authenticated with the old password to log in again.
 fn expelled(username: &Localpart) -> Vec<Effect> {
     vec![
         Effect::PasswordChanged(username.clone()),

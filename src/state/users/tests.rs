@@ -7,7 +7,7 @@ use crate::base::secrets::Credential;
 use crate::state::Ledger;
 use crate::state::tests::{World, arbitrary, name};
 
-/// Keys as other servers have them.
+/// SCRAM-SHA-1 credentials only, as imported from other servers.
 fn weak(byte: u8) -> Verifier {
     Verifier::new(
         Credential::new(&[byte; 24], 4096, &[byte; 20], &[byte; 20]).unwrap(),
@@ -44,7 +44,7 @@ fn better_keys_come_only_in_the_place_of_those_that_were_checked() {
     assert_eq!(keys(&world), better);
     assert_eq!(world.state.users.get("ann").unwrap().modified, modified);
     assert_eq!(world.state.users.without_sha256(), 0);
-    // Somebody has set a new password meanwhile.
+    // The password was changed in the meantime.
     set(&mut world, weak(3));
     world.apply(strengthen(weak(1), better));
     assert_eq!(keys(&world), weak(3));
@@ -58,7 +58,7 @@ fn every_seed_gives_an_account() {
     let [ann, zoe] = ["ann", "zoe"].map(|name| world.state.users.get(name).unwrap().created);
     assert_eq!(created(&[0; 32]), ann);
     assert_eq!(created(&[1; 32]), zoe);
-    assert_eq!(created(&[25; 32]), ann, "behind the last one is the first");
+    assert_eq!(created(&[25; 32]), ann, "wraps around to the first account");
 }
 
 proptest! {

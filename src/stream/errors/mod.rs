@@ -1,5 +1,4 @@
-//! What a client is told when something cannot be done.
-//! An error of the stream ends the stream; an error of a stanza answers that stanza alone.
+//! XMPP errors. A stream error ends the stream; a stanza error is a reply to one stanza.
 
 mod stanza;
 mod stream;

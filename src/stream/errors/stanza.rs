@@ -1,4 +1,4 @@
-//! Errors that answer a stanza (RFC 6120 §8.3).
+//! Stanza errors (RFC 6120 §8.3).
 
 use std::borrow::Cow;
 
@@ -11,13 +11,13 @@ use crate::stream::reply::reply;
 names! {
     /// What the sender can do about an error (RFC 6120 §8.3.2).
     StanzaErrorType {
-        /// Try again after logging in, or with other rights.
+        /// Retry after providing credentials.
         Auth = "auth",
         /// Do not try again.
         Cancel = "cancel",
-        /// Go on: this was a warning.
+        /// Proceed: this was only a warning.
         Continue = "continue",
-        /// Try again with something else in the stanza.
+        /// Retry after changing the data.
         Modify = "modify",
         /// Try again later.
         Wait = "wait",
@@ -27,35 +27,35 @@ names! {
 names! {
     /// The conditions of RFC 6120 §8.3.3.
     StanzaCondition {
-        /// What is in the stanza is not as its namespace wants it.
+        /// The stanza does not conform to its schema.
         BadRequest = "bad-request",
         /// The name is taken.
         Conflict = "conflict",
-        /// Nobody has built this yet.
+        /// The feature is not implemented.
         FeatureNotImplemented = "feature-not-implemented",
-        /// The sender has not the right.
+        /// The sender lacks the required permissions.
         Forbidden = "forbidden",
         /// The address is not used any more.
         Gone = "gone",
         /// The server has failed.
         InternalServerError = "internal-server-error",
-        /// There is no such thing.
+        /// The item does not exist.
         ItemNotFound = "item-not-found",
-        /// This is no address.
+        /// The address is not a valid JID.
         JidMalformed = "jid-malformed",
-        /// The stanza is understood, and something that it needs is missing.
+        /// The request is understood but does not meet the recipient's criteria.
         NotAcceptable = "not-acceptable",
-        /// Nobody may do this.
+        /// No entity is allowed to do this.
         NotAllowed = "not-allowed",
         /// The sender has to log in, or used a wrong password.
         NotAuthorized = "not-authorized",
-        /// More than the server allows.
+        /// The stanza violates a server policy, such as a limit.
         PolicyViolation = "policy-violation",
-        /// Whom it was sent to is away for now.
+        /// The recipient is temporarily unavailable.
         RecipientUnavailable = "recipient-unavailable",
-        /// Another address has it for now.
+        /// Requests are temporarily redirected to another address.
         Redirect = "redirect",
-        /// Only who has registered may do this.
+        /// Registration is required.
         RegistrationRequired = "registration-required",
         /// There is no server for the domain.
         RemoteServerNotFound = "remote-server-not-found",
@@ -63,13 +63,14 @@ names! {
         RemoteServerTimeout = "remote-server-timeout",
         /// The server is too busy.
         ResourceConstraint = "resource-constraint",
-        /// Nobody does this here; also said where the truth would tell too much.
+        /// The service is not provided. Also used where a more precise error would leak
+        /// information.
         ServiceUnavailable = "service-unavailable",
-        /// Only who has subscribed may do this.
+        /// A subscription is required.
         SubscriptionRequired = "subscription-required",
         /// None of the others.
         UndefinedCondition = "undefined-condition",
-        /// This comes at a wrong time.
+        /// The request is out of order.
         UnexpectedRequest = "unexpected-request",
     }
 }
@@ -104,23 +105,23 @@ impl StanzaCondition {
     }
 }
 
-/// An error that answers a stanza.
+/// An error reply to a stanza.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StanzaError {
     /// What the sender can do about it.
     pub kind: StanzaErrorType,
     /// What is wrong.
     pub condition: StanzaCondition,
-    /// More about it, for people.
+    /// A human-readable description.
     pub text: Option<Cow<'static, str>>,
-    /// More about it, for programs: an element of the namespace that defines the request.
+    /// An application-specific condition, in the namespace that defines the request.
     pub detail: Option<Box<Element>>,
-    /// Those parts of the request that it is about.
+    /// The parts of the request to echo in the reply.
     pub request: Option<Box<Element>>,
 }
 
 impl StanzaError {
-    /// An error of the usual type that says no more than its condition.
+    /// An error with the condition's default type and no further information.
     pub fn new(condition: StanzaCondition) -> Self {
         Self {
             kind: condition.usual_type(),
@@ -131,13 +132,13 @@ impl StanzaError {
         }
     }
 
-    /// The error as one of another type.
+    /// Overrides the error type.
     #[must_use]
     pub fn with_type(self, kind: StanzaErrorType) -> Self {
         Self { kind, ..self }
     }
 
-    /// The error with more about it for people.
+    /// Adds a human-readable description.
     #[must_use]
     pub fn with_text(self, text: impl Into<Cow<'static, str>>) -> Self {
         Self {
@@ -146,7 +147,7 @@ impl StanzaError {
         }
     }
 
-    /// The error with more about it for programs.
+    /// Adds an application-specific condition.
     #[must_use]
     pub fn with_detail(self, detail: Element) -> Self {
         Self {
@@ -155,7 +156,7 @@ impl StanzaError {
         }
     }
 
-    /// The error with those parts of the request that it is about.
+    /// Adds the parts of the request to echo.
     #[must_use]
     pub fn with_request(self, request: Element) -> Self {
         Self {
@@ -164,7 +165,7 @@ impl StanzaError {
         }
     }
 
-    /// The answer to `stanza`. An error and a result are never answered: that could go on for ever.
+    /// The error reply to `stanza`. Errors and results get none, because that could loop for ever.
     pub fn answer(&self, stanza: &Element) -> Option<Element> {
         let is_answer = matches!(stanza.attr("type"), Some("error" | "result"));
         let request = self.request.as_deref().cloned();

@@ -1,4 +1,4 @@
-//! Errors after which a stream cannot go on (RFC 6120 §4.9).
+//! Stream errors (RFC 6120 §4.9), which are unrecoverable.
 
 use std::borrow::Cow;
 
@@ -10,15 +10,15 @@ use crate::stream::ns;
 names! {
     /// The conditions of RFC 6120 §4.9.3.
     StreamCondition {
-        /// XML that cannot be processed, and no condition says more.
+        /// XML that cannot be processed, when no more specific condition applies.
         BadFormat = "bad-format",
         /// An element lacks the prefix that it needs.
         BadNamespacePrefix = "bad-namespace-prefix",
-        /// Another stream takes the place of this one.
+        /// A new stream replaces this one.
         Conflict = "conflict",
-        /// The other side does not answer any more.
+        /// The peer has stopped responding.
         ConnectionTimeout = "connection-timeout",
-        /// The domain was served here once.
+        /// The domain is no longer served here.
         HostGone = "host-gone",
         /// The domain is not served here.
         HostUnknown = "host-unknown",
@@ -26,37 +26,37 @@ names! {
         ImproperAddressing = "improper-addressing",
         /// The server has failed.
         InternalServerError = "internal-server-error",
-        /// The client says that it is somebody else.
+        /// The `from` address does not match the client's identity.
         InvalidFrom = "invalid-from",
-        /// The namespace of the stream or of its stanzas is a wrong one.
+        /// The stream or content namespace is wrong.
         InvalidNamespace = "invalid-namespace",
         /// XML that its schema does not allow.
         InvalidXml = "invalid-xml",
-        /// The client has to log in first, or may not be here any more.
+        /// The client has not authenticated, or is no longer authorised.
         NotAuthorized = "not-authorized",
-        /// What came is not XML, or its namespaces are broken.
+        /// The input is not well-formed XML, or violates the namespace rules.
         NotWellFormed = "not-well-formed",
-        /// More than the server allows.
+        /// The client violated a server policy, such as a limit.
         PolicyViolation = "policy-violation",
         /// Another server that is needed cannot be reached.
         RemoteConnectionFailed = "remote-connection-failed",
-        /// The client has to connect anew, for example because the server has changed.
+        /// The client must reconnect, for example because the server has changed.
         Reset = "reset",
         /// The server is too busy.
         ResourceConstraint = "resource-constraint",
-        /// A comment, a processing instruction, a DTD, or an entity of one.
+        /// A comment, a processing instruction, a DTD, or an entity reference.
         RestrictedXml = "restricted-xml",
-        /// The client is to connect elsewhere; the text of the error says where.
+        /// The client is redirected to the host in the error's text.
         SeeOtherHost = "see-other-host",
-        /// The server stops.
+        /// The server is shutting down.
         SystemShutdown = "system-shutdown",
         /// None of the others.
         UndefinedCondition = "undefined-condition",
         /// Not UTF-8.
         UnsupportedEncoding = "unsupported-encoding",
-        /// A feature is needed that the other side does not know.
+        /// The peer does not support a mandatory feature.
         UnsupportedFeature = "unsupported-feature",
-        /// An element at the level of stanzas that means nothing here.
+        /// An unsupported top-level element.
         UnsupportedStanzaType = "unsupported-stanza-type",
         /// Not XMPP 1.0.
         UnsupportedVersion = "unsupported-version",
@@ -68,14 +68,14 @@ names! {
 pub struct StreamError {
     /// What is wrong.
     pub condition: StreamCondition,
-    /// More about it, for people; with [`StreamCondition::SeeOtherHost`] the host.
+    /// A human-readable description; with [`StreamCondition::SeeOtherHost`], the host.
     pub text: Option<Cow<'static, str>>,
     /// An application-specific condition (RFC 6120 §4.9.4).
     pub detail: Option<Box<Element>>,
 }
 
 impl StreamError {
-    /// An error that says no more than its condition.
+    /// An error with only a condition.
     pub fn new(condition: StreamCondition) -> Self {
         Self {
             condition,
@@ -84,7 +84,7 @@ impl StreamError {
         }
     }
 
-    /// The error with more about it.
+    /// Adds a human-readable description.
     #[must_use]
     pub fn with_text(self, text: impl Into<Cow<'static, str>>) -> Self {
         Self {
@@ -102,7 +102,7 @@ impl StreamError {
         }
     }
 
-    /// What is sent before the stream ends.
+    /// The element that is sent before the stream closes.
     pub fn to_element(&self) -> Element {
         let condition = Element::new(self.condition.name(), ns::STREAM_ERRORS);
         let error = Element::new("error", ns::STREAMS);
@@ -128,8 +128,8 @@ impl From<StreamCondition> for StreamError {
     }
 }
 
-/// What the parser refuses. It describes some refusals by their text alone; tests hold that to its
-/// version.
+/// Maps parser errors to conditions. rxml distinguishes some errors only by their text, so tests
+/// check these strings against the version in use.
 impl From<rxml::Error> for StreamError {
     fn from(error: rxml::Error) -> Self {
         use rxml::Error as Xml;
@@ -138,7 +138,7 @@ impl From<rxml::Error> for StreamError {
                 StreamCondition::UnsupportedEncoding
             }
             Xml::RestrictedXml("long name or reference") => StreamCondition::PolicyViolation,
-            // `<!` and neither a comment nor text: the beginning of a DTD.
+            // `<!` that starts neither a comment nor CDATA: the start of a DTD.
             Xml::InvalidSyntax("malformed cdata or comment section start") => {
                 StreamCondition::RestrictedXml
             }

@@ -1,4 +1,4 @@
-//! Elements: what is read is written again without loss.
+//! Elements round-trip through the parser and the writer without loss.
 
 use proptest::prelude::*;
 
@@ -44,7 +44,7 @@ fn the_prefix_of_streams_is_declared_once() {
     }
 }
 
-/// The declaration stands in the header, which other clients do not see.
+/// The declaration is in the stream header, which other clients do not see.
 #[test]
 fn prefixes_of_the_stream_are_declared_again() {
     let header = HEADER.replace("xmlns=", "xmlns:my='urn:my' xmlns:ns1='urn:1' xmlns=");

@@ -1,4 +1,4 @@
-//! Stream headers, features and what ends a stream.
+//! Stream headers and features.
 
 use super::*;
 use crate::base::jid::{BareJid, Domain};

@@ -1,5 +1,4 @@
-//! What only an attacker sends: each gets the stream error of RFC 6120 §4.9.3, over TCP and
-//! WebSocket alike.
+//! Malicious input gets the stream error of RFC 6120 §4.9.3, over both TCP and WebSocket.
 
 use super::*;
 use StreamCondition::*;
@@ -72,7 +71,7 @@ fn broken_xml_is_refused() {
     }
 }
 
-/// An attribute in the namespace of declarations would be one when the stanza is written to others.
+/// An attribute in the `xmlns` namespace would become a declaration when the stanza is forwarded.
 #[test]
 fn declarations_cannot_be_smuggled() {
     assert_eq!(

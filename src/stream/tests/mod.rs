@@ -12,11 +12,11 @@ use crate::stream::ns;
 const HEADER: &str = "<?xml version='1.0'?><stream:stream to='example.org' version='1.0' \
     xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams'>";
 
-/// All that a client sent and the error that ended it, if one did. Two keep-alives in a row are
-/// one.
+/// Everything parsed from a client, and the error that ended the stream, if any. Consecutive
+/// keepalives are merged.
 type Heard = (Vec<Received>, Option<StreamCondition>);
 
-/// What a reader makes of pieces that come one after the other.
+/// Feeds chunks to a reader, one after the other.
 fn hear<'p>(pieces: impl IntoIterator<Item = &'p [u8]>, limits: &Limits) -> Heard {
     let mut reader = Reader::new(limits);
     let mut heard = Vec::new();
@@ -34,14 +34,14 @@ fn hear<'p>(pieces: impl IntoIterator<Item = &'p [u8]>, limits: &Limits) -> Hear
     (heard, None)
 }
 
-/// What comes behind a good header.
+/// Parses `text` after a valid header.
 fn hear_stanzas(text: &str) -> Heard {
     let (mut heard, error) = hear([HEADER.as_bytes(), text.as_bytes()], &Limits::AFTER_LOGIN);
     assert!(matches!(heard.remove(0), Received::Header(_)));
     (heard, error)
 }
 
-/// The element that a client sends with `text`.
+/// Parses `text` as a single stanza.
 fn element(text: &str) -> Element {
     match hear_stanzas(text) {
         (heard, None) if heard.len() == 1 => match heard.into_iter().next() {

@@ -1,4 +1,4 @@
-//! What a reader makes of a stream, however its bytes are cut.
+//! The reader gives the same result however the input is split.
 
 use proptest::prelude::*;
 
@@ -136,7 +136,7 @@ fn a_websocket_message_is_one_element() {
     }
 }
 
-/// Pieces of XML, good and bad, in any order.
+/// Valid and invalid XML fragments in random order.
 fn soup() -> impl Strategy<Value = Vec<u8>> {
     let pieces = [
         "<a>",
@@ -177,7 +177,7 @@ fn soup() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(piece, 0..12).prop_map(|pieces| pieces.concat())
 }
 
-/// Limits that a few bytes reach.
+/// Limits that a few bytes are enough to reach.
 const TIGHT: Limits = Limits {
     stream_bytes: 260,
     stanza_bytes: 160,

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// A number that only grows.
+/// A monotonic counter.
 #[derive(Debug, Default)]
 pub struct Counter(AtomicU64);
 
@@ -24,18 +24,18 @@ impl Counter {
 /// How many buckets a histogram has.
 const BOUNDS: usize = 16;
 
-/// Upper bounds for times, in microseconds.
+/// Bucket bounds for durations, in microseconds.
 const TIMES: [u64; BOUNDS] = [
     100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 500_000,
     1_000_000, 2_500_000, 5_000_000, 10_000_000,
 ];
 
-/// Upper bounds for numbers.
+/// Bucket bounds for counts.
 const NUMBERS: [u64; BOUNDS] = [
     1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 8192, 16_384, 32_768,
 ];
 
-/// Counts values by size.
+/// A histogram with fixed buckets.
 #[derive(Debug)]
 pub struct Histogram {
     bounds: &'static [u64; BOUNDS],
@@ -47,12 +47,12 @@ pub struct Histogram {
 }
 
 impl Histogram {
-    /// For times from 100 µs to 10 s.
+    /// For durations from 100 µs to 10 s.
     pub const fn of_times() -> Self {
         Self::new(&TIMES, 1_000_000.0)
     }
 
-    /// For numbers from 1 to 32,768.
+    /// For counts from 1 to 32,768.
     pub const fn of_numbers() -> Self {
         Self::new(&NUMBERS, 1.0)
     }
@@ -77,8 +77,8 @@ impl Histogram {
         self.sum.add(value);
     }
 
-    /// Each upper bound with the number of values up to it; the last one has no bound. The numbers
-    /// never shrink from one bucket to the next, even while values are recorded.
+    /// Each upper bound with its cumulative count; the last bound is infinite. The counts never
+    /// decrease from one bucket to the next, even while values are being recorded.
     pub fn buckets(&self) -> Vec<(f64, u64)> {
         let bounds = self
             .bounds

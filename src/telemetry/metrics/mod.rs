@@ -1,4 +1,4 @@
-//! Counts what happens, and writes the metrics page for Prometheus.
+//! Prometheus metrics: the counters and histograms, and the page that exposes them.
 //!
 //! Counters are statics that every layer can use: a process is one node, and an atomic addition is
 //! cheap. Values such as the number of users are read when the page is requested. `docs/metrics.md`
@@ -26,14 +26,14 @@ pub static SNAPSHOT_TIME: Histogram = Histogram::of_times();
 /// How often the leader changed or was lost.
 pub static LEADER_CHANGES: Counter = Counter::new();
 
-/// Renewals of what comes from the company's directory, by their results.
+/// LDAP directory syncs, by result.
 static RENEWALS: [Counter; Renewal::ALL.len()] = [const { Counter::new() }; Renewal::ALL.len()];
 
-/// What came of a renewal.
+/// The result of a directory sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Renewal {
     Success,
-    /// An operator has to confirm something.
+    /// Held until an operator confirms it.
     Held,
     Failed,
 }
@@ -61,15 +61,15 @@ pub enum Bound {
     Body,
     /// Failed logins.
     Logins,
-    /// Passwords that wait to be hashed.
+    /// Passwords queued for hashing.
     Hashing,
-    /// The time to answer a request.
+    /// The request timeout.
     RequestTime,
-    /// The time for a proposal or a read.
+    /// The timeout of a proposal or a read.
     LogTime,
-    /// Jobs and bytes that wait for the disk.
+    /// Jobs and bytes queued for the disk.
     LogQueue,
-    /// Passwords that wait for the company's directory.
+    /// Password checks queued for the LDAP directory.
     Directory,
     /// The cost of one log entry.
     EntryBudget,

@@ -19,7 +19,8 @@ pub struct Described {
     pub meaning: &'static str,
 }
 
-/// All metrics, from the table in `docs/metrics.md`. So the page and the table have the same ones.
+/// All metrics, parsed from the table in `docs/metrics.md`, so that the page and the documentation
+/// cannot diverge.
 pub static DESCRIBED: LazyLock<Vec<Described>> =
     LazyLock::new(|| TABLE.lines().filter_map(described).collect());
 
@@ -39,7 +40,7 @@ fn described(line: &'static str) -> Option<Described> {
 #[derive(Debug, Default)]
 pub struct Page {
     text: String,
-    /// The metric whose heading was written last.
+    /// The metric whose `HELP` and `TYPE` lines were written last.
     headed: &'static str,
 }
 
@@ -50,17 +51,17 @@ impl Page {
         self.sample(name, "", labels, value);
     }
 
-    /// The same for a whole number.
+    /// Like [`Self::value`], for an integer.
     pub fn count(&mut self, name: &'static str, labels: &[(&str, &str)], value: u64) {
         self.value(name, labels, precise(value));
     }
 
-    /// The same for a number of things.
+    /// Like [`Self::value`], for a `usize` without labels.
     pub fn number(&mut self, name: &'static str, value: usize) {
         self.count(name, &[], u64::try_from(value).unwrap_or(u64::MAX));
     }
 
-    /// The same for a histogram.
+    /// Writes the buckets, sum and count of a histogram.
     pub fn histogram(
         &mut self,
         name: &'static str,

@@ -10,7 +10,7 @@ use super::instruments::precise;
 /// Clock ticks per second in `/proc`. It is 100 on every architecture.
 const TICKS: f64 = 100.0;
 
-/// Writes the metrics. It reads small files of the kernel.
+/// Writes the process metrics. Reads a few small files in `/proc`.
 pub fn write(page: &mut Page) {
     let [stat, status, limits, machine] =
         ["self/stat", "self/status", "self/limits", "stat"].map(read);
@@ -44,7 +44,7 @@ pub fn memory() -> Option<u64> {
     Some(kib as u64 * 1024)
 }
 
-/// The free space and the size of the disk with this path, in bytes.
+/// The free space and total size of the file system that holds this path, in bytes.
 pub fn disk(path: &Path) -> Option<[u64; 2]> {
     let disk = rustix::fs::statvfs(path).ok()?;
     Some([disk.f_bavail, disk.f_blocks].map(|blocks| blocks.saturating_mul(disk.f_frsize)))

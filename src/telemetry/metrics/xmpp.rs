@@ -13,11 +13,11 @@ pub static STANZAS_OUT: Counter = Counter::new();
 pub static OUTBOXES_DROPPED: Counter = Counter::new();
 /// Connections that were closed at once because of a limit.
 pub static REFUSED: Counter = Counter::new();
-/// Bytes of files from clients.
+/// Bytes of files uploaded by clients.
 pub static FILES_RECEIVED: Counter = Counter::new();
-/// Bytes of files to clients.
+/// Bytes of files downloaded by clients.
 pub static FILES_SENT: Counter = Counter::new();
-/// When the certificate for clients ends.
+/// When the certificate presented to clients expires.
 pub static CERTIFICATE_END: End = End(AtomicI64::new(0));
 pub static LOGINS: Logins = Logins([const { Counter::new() }; RESULTS.len()]);
 
@@ -30,7 +30,7 @@ const RESULTS: [&str; 5] = [
     "other",
 ];
 
-/// A moment, or none.
+/// An optional expiry time.
 #[derive(Debug)]
 pub struct End(AtomicI64);
 
@@ -56,7 +56,7 @@ impl Logins {
     }
 }
 
-/// How a client is connected.
+/// The transport that a client is connected over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
     StartTls,

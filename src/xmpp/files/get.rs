@@ -1,4 +1,4 @@
-//! Gives a file to whoever knows its address.
+//! File download. Knowing the URL is sufficient authorization.
 
 use std::io;
 
@@ -18,7 +18,7 @@ pub async fn answer(service: &Service, request: &HttpRequest) -> HttpResponse {
     let absent = || {
         refuse(
             StatusCode::NOT_FOUND,
-            "There is no such file, or not any more",
+            "The file does not exist or has expired",
         )
     };
     let Some(id) = id(request) else {
@@ -35,7 +35,7 @@ pub async fn answer(service: &Service, request: &HttpRequest) -> HttpResponse {
         let mut response = HttpResponse::NotModified();
         return response.insert_header((header::ETAG, tag)).finish();
     }
-    // A part is no use to a client that has the others of another file.
+    // A range is useless to a client whose other ranges come from a different file.
     let is_same = text(request, header::IF_RANGE).is_none_or(|known| known == tag);
     let range = text(request, header::RANGE).filter(|_| is_same);
     let (mut response, part) = match wanted(range, file.size) {
@@ -70,7 +70,7 @@ pub async fn answer(service: &Service, request: &HttpRequest) -> HttpResponse {
             response.body(SizedStream::new(length, pieces))
         }
         Err(_) => {
-            let why = "No node that has this file can be reached now";
+            let why = "No node that stores this file is currently reachable";
             refuse(StatusCode::SERVICE_UNAVAILABLE, why)
         }
     }

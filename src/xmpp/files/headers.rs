@@ -1,4 +1,4 @@
-//! What answers say of a file, so that a browser shows it or keeps it, but never runs it.
+//! Response headers for files, which let a browser display or download a file but never execute it.
 
 use std::ops::Range;
 
@@ -7,7 +7,7 @@ use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use crate::actions::files::plain;
 use crate::state::files::File;
 
-/// For each answer with a file. A file never changes, and its address is a secret.
+/// Sent with every file. Files are immutable, and their URLs are secret.
 pub const OF_FILE: [(HeaderName, &str); 5] = [
     (
         header::CONTENT_SECURITY_POLICY,
@@ -22,7 +22,7 @@ pub const OF_FILE: [(HeaderName, &str); 5] = [
     (header::ACCEPT_RANGES, "bytes"),
 ];
 
-/// Lets the pages of web clients send and get files, wherever they come from.
+/// Adds CORS headers, so that web clients of any origin can upload and download files.
 pub fn open_to_web_clients(headers: &mut HeaderMap, methods: &'static str) {
     for (name, value) in [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
@@ -45,13 +45,13 @@ pub fn open_to_web_clients(headers: &mut HeaderMap, methods: &'static str) {
     }
 }
 
-/// Whether a browser may show files of this type by itself. SVG can have scripts.
+/// Whether a browser may display this media type inline. SVG can contain scripts.
 fn is_shown(kind: &str) -> bool {
     let media = ["image/", "audio/", "video/"];
     media.iter().any(|media| kind.starts_with(media)) && !kind.contains("svg")
 }
 
-/// How a browser treats the file, and what it is called (RFC 6266).
+/// The `Content-Disposition`: inline or attachment, and the file name (RFC 6266).
 pub fn disposition(file: &File) -> String {
     let treated = match is_shown(&file.kind) {
         true => "inline",
@@ -64,16 +64,16 @@ pub fn tag(file: &File) -> String {
     format!("\"{}\"", file.hash)
 }
 
-/// Which bytes of a file a client wants (RFC 9110 §14).
+/// The byte range that a client requests (RFC 9110 §14).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wanted {
     All,
     Part(Range<u64>),
-    /// Bytes behind the end.
+    /// The range starts past the end of the file.
     None,
 }
 
-/// Reads `Range`. What cannot be read, or names several parts, counts as not there.
+/// Parses `Range`. A malformed header, or one with several ranges, is ignored.
 pub fn wanted(range: Option<&str>, size: u64) -> Wanted {
     let range = range.and_then(|range| range.strip_prefix("bytes="));
     let Some((first, last)) = range.and_then(|range| range.split_once('-')) else {

@@ -1,7 +1,7 @@
-//! The port for files: clients send them there, and get them back, over HTTPS (XEP-0363).
+//! The HTTPS server for file upload and download (XEP-0363).
 //!
-//! Whoever knows the address of a file can read it. Browsers show pictures, sound and film, and run
-//! nothing.
+//! Anyone who knows a file's URL can read it. Browsers may display images, audio and video, but
+//! never execute content.
 
 mod get;
 mod headers;
@@ -24,14 +24,15 @@ use crate::http::{self, Connections, Encryption, HttpService, Listener, Settings
 use crate::state::State;
 use crate::state::files::FileId;
 
-/// There can be one connection here for so many to the API. Each needs three open files.
+/// This port allows one connection per this many API connections. Each needs three file
+/// descriptors.
 const SHARE: usize = 10;
-/// How long a node that stops waits for files that are under way.
+/// How long shutdown waits for transfers in progress.
 const LAST: Duration = Duration::from_secs(10);
-/// What clients may do.
+/// The allowed HTTP methods.
 const METHODS: &str = "GET, HEAD, PUT, OPTIONS";
 
-/// The file that a path is about. The name behind it is for people.
+/// The file id in the request path. The file name that follows it is only for display.
 fn id(request: &HttpRequest) -> Option<FileId> {
     let id = request.path().split('/').nth(1)?;
     id.parse().ok()
@@ -43,14 +44,14 @@ fn token_in_path(request: &HttpRequest) -> Option<&str> {
 }
 
 impl Server {
-    /// What the address of every file begins with. `None` if clients cannot reach a port for files.
+    /// The base URL of all files. `None` if clients cannot reach a file upload port.
     pub fn files_url(&self, state: &State) -> Option<String> {
         let domain = self.service.domain();
         files::service(state, domain)?;
         files::url(state, domain, self.files_port)
     }
 
-    /// The address of the service that gives slots, if clients are offered one.
+    /// The JID of the upload service, if it is offered to clients.
     pub fn file_service(&self) -> Option<BareJid> {
         let state = self.service.local();
         self.files_url(&state)?;
@@ -101,7 +102,7 @@ impl HttpService for OverHttps {
     }
 }
 
-/// Says what is wrong, for people who see it in the log of a client.
+/// A plain text error response, for users who read their client's log.
 fn refuse(status: StatusCode, why: impl std::fmt::Display) -> HttpResponse {
     let mut response = HttpResponse::build(status);
     if status == StatusCode::SERVICE_UNAVAILABLE {

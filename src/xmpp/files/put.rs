@@ -1,4 +1,4 @@
-//! Takes a file from a client that has a slot for it.
+//! File upload by a client that holds a slot.
 
 use std::time::Duration;
 
@@ -19,12 +19,12 @@ use crate::state::Refusal;
 use crate::state::files::Fault;
 use crate::telemetry::metrics::xmpp::FILES_RECEIVED;
 
-/// A client may take as long as it likes, as long as so many bytes come
+/// The minimum upload rate: this many bytes per [`PATIENCE`]. There is no overall timeout.
 const LEAST: usize = 64 * 1024;
-/// in this time.
+/// The window in which the minimum number of bytes must arrive.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Why the bytes of a client end too soon.
+/// Why an upload ended prematurely.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 enum Stopped {
     #[error("the connection broke")]
@@ -51,7 +51,7 @@ pub async fn answer(service: &Service, request: &HttpRequest, payload: Payload) 
     }
 }
 
-/// The slot, and the type that the client says.
+/// Validates the request. Returns its slot and the media type that the client declares.
 fn check<'r>(
     service: &Service,
     request: &'r HttpRequest,
@@ -61,7 +61,7 @@ fn check<'r>(
     let token = token.or_else(|| token_in_path(request));
     let slot = token.and_then(|token| service.slot(token.trim()));
     let Some(slot) = slot.filter(|slot| Some(slot.id) == id(request)) else {
-        let why = "This needs a slot that is not older than five minutes; ask the server for one";
+        let why = "Uploading requires a slot that is at most five minutes old; request one from the server";
         return Err((StatusCode::FORBIDDEN, why.to_owned()));
     };
     let length: Option<u64> = text(header::CONTENT_LENGTH).and_then(|text| text.parse().ok());
@@ -85,7 +85,7 @@ fn check<'r>(
     Ok((slot, kind))
 }
 
-/// The bytes of a client, for as long as it gets on.
+/// The request body, which fails if the client falls below the minimum rate.
 fn getting_on(payload: Payload) -> impl Stream<Item = Result<Bytes, Stopped>> {
     let begun = (payload, 0, Instant::now() + PATIENCE);
     stream::unfold(begun, |(mut payload, mut got, mut until)| async move {

@@ -1,17 +1,18 @@
-//! Where sessions have gone that were at this node. Others may still send stanzas for them here.
+//! The new nodes of sessions that have moved away. Other nodes may still send stanzas for them
+//! here.
 
 use std::collections::{HashMap, VecDeque};
 
 use uuid::Uuid;
 
-/// How many sessions are remembered.
+/// The maximum number of sessions that are remembered.
 const MOVED_MAX: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub struct Forwarding {
-    /// By stream.
+    /// The new node, by stream id.
     nodes: HashMap<u64, Uuid>,
-    /// Streams, the one that has gone first before the others.
+    /// Stream ids in the order in which they moved, oldest first.
     order: VecDeque<u64>,
 }
 
@@ -31,7 +32,7 @@ impl Forwarding {
         self.nodes.get(&stream).copied()
     }
 
-    /// The session comes back.
+    /// Removes the entry of a session that moves back to this node.
     pub fn forget(&mut self, stream: u64) {
         if self.nodes.remove(&stream).is_some() {
             self.order.retain(|other| *other != stream);

@@ -1,4 +1,4 @@
-//! The old node of a session: finds another one if it stops, and hands the session over.
+//! The old node's side of a handover: finds a successor at shutdown, and sends the session state.
 
 use std::time::Duration;
 
@@ -15,19 +15,19 @@ use crate::xmpp::server::Server;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::StreamCondition;
 
-/// How long the last messages of a client may take into the log before its session goes.
+/// How long to wait for the client's pending messages to be committed before the handover.
 const LAST_MESSAGES: Duration = Duration::from_secs(2);
-/// How long the new node may take to get the session.
+/// How long the new node may take to receive the session.
 const ARRIVAL: Duration = Duration::from_secs(3);
-/// How long a client may take to come to another node by itself.
+/// How long to wait for the client to resume on another node by itself.
 const COMING: Duration = Duration::from_secs(1);
-/// How long a node may take to ask for a session that was offered to it,
+/// How long a node may take to claim a session that was offered to it.
 const ASKING: Duration = Duration::from_secs(2);
-/// and how many are asked.
+/// How many times a session is offered, to one node after another.
 const ASKED: usize = 3;
 
 impl Server {
-    /// The nodes that can take sessions of this one.
+    /// The nodes that can take over sessions from this one.
     pub fn others(&self) -> Vec<Uuid> {
         let state = self.service.local();
         if state.nodes.format() < 2 {
@@ -41,8 +41,9 @@ impl Server {
 }
 
 impl Session {
-    /// Has another node take the session, for this one stops. The client `comes_soon` if it has just
-    /// lost its connection. The result is how the session ends here.
+    /// Asks another node to take over the session, because this one is shutting down.
+    /// `may_reconnect` is true if the client has just lost its connection. Returns how the session
+    /// ends here.
     pub async fn find_successor(&self, comes_soon: bool) -> Stop {
         if comes_soon && let Ok(stop) = timeout(COMING, self.ended()).await {
             return stop;
@@ -67,26 +68,26 @@ impl Session {
         StreamCondition::SystemShutdown.into()
     }
 
-    /// Waits until the session has ended or is at another node.
+    /// Waits until the session has ended or moved to another node.
     async fn ended(&self) -> Stop {
         loop {
             match self.client.outbox.ended().await {
-                Stop::Leaving => {} // that is known
+                Stop::Leaving => {} // already being handled
                 stop => return stop,
             }
         }
     }
 
-    /// Hands the session over to the node that has it by now.
+    /// Sends the session state to the session's new node.
     pub async fn hand_over(self, mut progress: Progress) {
-        // What does not get there in time is not acknowledged, so the client sends it again.
+        // Messages that are not committed in time stay unacknowledged, so the client resends them.
         let _ = timeout(LAST_MESSAGES, self.finish_messages(&mut progress)).await;
         let arrived = match self.client.departure.get() {
             Some(departure) => self.send_to(departure, &mut progress).await,
             None => None,
         };
         if arrived.is_none() {
-            tracing::debug!(jid = %self.jid, "a session got lost on its way to another node");
+            tracing::debug!(jid = %self.jid, "a session was lost during its handover to another node");
             self.bounce(&mut progress);
         }
     }
@@ -110,7 +111,7 @@ impl Session {
             arrival.await.ok()
         });
         let arrived = arrived.await.ok().flatten();
-        server.handovers.confirm(stream); // nobody waits for it any more
+        server.handovers.confirm(stream); // removes the entry, which has no waiter left
         arrived
     }
 }

@@ -1,10 +1,11 @@
-//! Sessions that go on at another node (XEP-0198 §5): their clients have come there, or their node stops.
+//! Session handover between nodes (XEP-0198 §5), when a client resumes on another node or its node
+//! shuts down.
 //!
-//! 1. The new node lists the client, and has the log move the session to it (`taking`).
-//! 2. Each node learns that in the order of the log. The old one tells the client what happened before,
-//!    the new one the rest.
-//! 3. The old node sends what the log does not know (`giving`, `record`, `parts`).
-//! 4. What still comes for the client to the old node is sent after it (`forwarding`).
+//! 1. The new node registers the client and proposes moving the session to itself (`taking`).
+//! 2. Each node applies the move in log order. The old node dispatches the events before it,
+//!    the new node those after it.
+//! 3. The old node sends the session state that is not replicated (`giving`, `record`, `parts`).
+//! 4. Stanzas that still arrive at the old node are forwarded (`forwarding`).
 
 mod forwarding;
 mod giving;
@@ -30,45 +31,46 @@ use crate::state::sessions::{Named, Session};
 pub use forwarding::Forwarding;
 pub use parts::Handovers;
 
-/// What nodes tell each other of sessions begins with this byte.
+/// The first byte of every handover message, which distinguishes it from a routed stanza.
 pub const MARK: u8 = 0;
-/// How long to wait if too much is on its way to a node.
+/// The retry delay when the send queue to a node is full.
 const FULL: Duration = Duration::from_millis(10);
 
-/// What nodes tell each other of sessions that move.
+/// A message between nodes about a session handover.
 #[derive(Debug, Serialize, Deserialize)]
 enum Word {
-    /// The node of this session stops: take it.
+    /// This session's node is shutting down and asks the recipient to take it over.
     Take(Named),
     Part(parts::Part),
-    /// The session with this stream has arrived.
+    /// The session with this stream id has arrived.
     Arrived(u64),
 }
 
-/// What the node that has let a client go knows of it besides.
+/// The additional state of a client that the old node captures when the session moves.
 #[derive(Debug)]
 pub struct Departure {
-    /// The node that has the session now.
+    /// The session's new node.
     to: Uuid,
     interest: Option<Interest>,
-    /// Those who have shown themselves to the client.
+    /// The senders of directed presence to the client.
     shown: Vec<Jid>,
 }
 
 impl Server {
-    /// Takes in what another node tells of sessions.
+    /// Handles a handover message from another node.
     pub fn hear(self: &Arc<Self>, from: Uuid, word: &[u8]) {
         match postcard::from_bytes(word) {
             Ok(Word::Take(named)) => self.rescue(from, named),
             Ok(Word::Part(part)) => self.handovers.add(part),
             Ok(Word::Arrived(stream)) => self.handovers.confirm(stream),
             Err(error) => {
-                tracing::warn!(%from, %error, "another node has sent a session that cannot be read");
+                tracing::warn!(%from, %error, "cannot decode a handover message from another node");
             }
         }
     }
 
-    /// Tells another node something, as soon as there is room. False if it is gone.
+    /// Sends a handover message, waiting for room in the send queue. Returns false if the node is
+    /// gone.
     async fn tell_node_of(&self, node: Uuid, word: &Word) -> bool {
         let Ok(content) = postcard::to_extend(word, vec![MARK]) else {
             return false;
@@ -83,7 +85,8 @@ impl Server {
         }
     }
 
-    /// The log has moved a session: lets its client go, or begins to tell it what happens.
+    /// Applies a session move: releases the client on the old node, or starts dispatching to it on
+    /// the new one.
     pub fn relocate(&self, before: &Session, session: &Session) {
         let here = self.service.parts.node;
         let (stream, user) = (session.stream, &session.jid.bare);
@@ -97,7 +100,7 @@ impl Server {
                 interest: self.interests.lock().take(user, stream),
                 shown: self.directed.leave(stream),
             };
-            let _ = client.departure.set(Box::new(departure)); // it goes once
+            let _ = client.departure.set(Box::new(departure)); // a client departs only once
             client.outbox.move_away();
         }
         if session.node == here

@@ -1,4 +1,4 @@
-//! Sessions on their way between nodes. One may have a long roster with it, so it goes in parts.
+//! Session state in transit between nodes. It may include a long roster, so it is sent in chunks.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,24 +6,24 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, oneshot};
 
-/// How many bytes go together,
+/// The size of a chunk, in bytes.
 const PART: usize = 256 << 10;
-/// and how many a session can have.
+/// The maximum size of a session's encoded state.
 pub const BYTES_MAX: usize = 16 << 20;
-/// How many sessions of nodes that stop are taken at once.
+/// How many sessions are taken over concurrently from nodes that are shutting down.
 const TOGETHER: usize = 256;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Part {
     stream: u64,
-    /// How many bytes came before.
+    /// The byte offset of this chunk.
     at: usize,
     is_last: bool,
     content: Vec<u8>,
 }
 
 impl Part {
-    /// A session in parts.
+    /// Splits a session's encoded state into chunks.
     pub fn all(stream: u64, whole: &[u8]) -> impl Iterator<Item = Self> {
         let count = whole.chunks(PART).count();
         let parts = whole.chunks(PART).enumerate();
@@ -39,15 +39,15 @@ impl Part {
 #[derive(Debug)]
 pub struct Handovers {
     table: Mutex<Table>,
-    /// For sessions that other nodes want to be rid of.
+    /// Limits concurrent takeovers from nodes that are shutting down.
     pub places: Semaphore,
 }
 
 #[derive(Debug, Default)]
 struct Table {
-    /// Sessions that are awaited here, by their streams.
+    /// Sessions that this node is receiving, by stream id.
     coming: HashMap<u64, (Vec<u8>, oneshot::Sender<Vec<u8>>)>,
-    /// Sessions that have left, until the new node has them.
+    /// Sessions that were sent, until the new node confirms their arrival.
     left: HashMap<u64, oneshot::Sender<()>>,
 }
 
@@ -61,14 +61,14 @@ impl Default for Handovers {
 }
 
 impl Handovers {
-    /// Gets all parts of a session together, as soon as they are here.
+    /// Starts reassembling a session. The receiver yields its state once all chunks have arrived.
     pub fn whole(&self, stream: u64) -> oneshot::Receiver<Vec<u8>> {
         let (done, whole) = oneshot::channel();
         self.lock().coming.insert(stream, (Vec::new(), done));
         whole
     }
 
-    /// Whoever has expected a session has it, or waits no longer.
+    /// Stops tracking a session, after it has arrived or the wait was abandoned.
     pub fn forget(&self, stream: u64) {
         let mut table = self.lock();
         table.coming.remove(&stream);
@@ -80,7 +80,7 @@ impl Handovers {
         let Some((mut whole, done)) = table.coming.remove(&part.stream) else {
             return;
         };
-        // After a gap, or with too much of it, nobody can use the rest.
+        // After a gap or an overflow, the remaining chunks are useless.
         if part.at != whole.len() || whole.len() + part.content.len() > BYTES_MAX {
             return;
         }
@@ -92,7 +92,7 @@ impl Handovers {
         }
     }
 
-    /// Learns that the new node has a session.
+    /// A receiver that resolves when the new node confirms the session's arrival.
     pub fn arrival(&self, stream: u64) -> oneshot::Receiver<()> {
         let (arrived, arrival) = oneshot::channel();
         self.lock().left.insert(stream, arrived);
@@ -105,7 +105,7 @@ impl Handovers {
         }
     }
 
-    /// The table is whole at every step, so a thread that died with the lock has not broken it.
+    /// Ignores poisoning, because the maps are consistent after every step.
     fn lock(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }

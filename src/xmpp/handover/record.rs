@@ -1,4 +1,4 @@
-//! What a node tells another one of a session that goes on there: all that the log does not know.
+//! The session state that a handover transfers: everything that is not replicated through the log.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,27 +16,27 @@ use crate::xmpp::session::Session;
 use crate::xmpp::stream::{StanzaText, StreamCondition, StreamError};
 use crate::xmpp::stream_management::{Counts, StreamManagement};
 
-/// How many stanzas can wait for the client. Only long lists have so many.
+/// The maximum number of queued stanzas. Only long lists reach it.
 const WAITING_MAX: usize = 20_000;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Record {
-    /// How many stanzas of the client are done with.
+    /// How many of the client's stanzas have been handled.
     handled: u64,
     counts: Counts,
     unacked: Vec<Stanza>,
-    /// What was not sent yet, in order.
+    /// The items that have not been sent yet, in order.
     waiting: Vec<Waiting>,
     confirmed: u64,
     has_roster: bool,
     has_blocks: bool,
     seen_bookmarks: u64,
     pub interest: Option<Interest>,
-    /// Those who have shown themselves to the client.
+    /// The senders of directed presence to the client.
     pub shown: Vec<Jid>,
 }
 
-/// See [`Outgoing`].
+/// The serialized form of [`Outgoing`].
 #[derive(Debug, Serialize, Deserialize)]
 struct Stanza {
     text: String,
@@ -44,7 +44,7 @@ struct Stanza {
     is_archived: bool,
 }
 
-/// See [`Item`].
+/// The serialized form of [`Item`].
 #[derive(Debug, Serialize, Deserialize)]
 enum Waiting {
     Stanza(Stanza),
@@ -83,7 +83,7 @@ impl From<Waiting> for Item {
 }
 
 impl Record {
-    /// Packs a session. Its client gets nothing more from this node.
+    /// Captures a session's state. Its client receives nothing more from this node.
     pub async fn pack(session: &Session, progress: &mut Progress) -> Result<Self, StreamError> {
         progress.wake();
         let client = &session.client;
@@ -124,7 +124,8 @@ impl Record {
         })
     }
 
-    /// The bytes for another node: the format, and all else in that. `None` if it is too much.
+    /// Encodes the record: a format byte, then the content in that format. `None` if it is too
+    /// large.
     pub fn encode(&self, format: u8) -> Option<Vec<u8>> {
         let bytes = formats::within(format, || postcard::to_extend(self, vec![format]));
         bytes.ok().filter(|bytes| bytes.len() <= BYTES_MAX)
@@ -135,7 +136,7 @@ impl Record {
         formats::within(*format, || postcard::from_bytes(content)).ok()
     }
 
-    /// Lets the client go on where it was.
+    /// Restores the session's state on the new node.
     pub fn unpack(self, client: &Client) -> Progress {
         client.confirm(self.confirmed);
         client.has_roster.store(self.has_roster, Ordering::SeqCst);

@@ -1,4 +1,5 @@
-//! The new node of a session: has the log move it, and waits for what only the old node knows.
+//! The new node's side of a handover: proposes the move, then waits for the state from the old
+//! node.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
@@ -21,10 +22,11 @@ use crate::xmpp::pubsub::due;
 use crate::xmpp::server::Server;
 use crate::xmpp::session::Session;
 
-/// How long the old node may take.
+/// How long to wait for the session state from the old node.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Waits until a session has ended that is on its way here. It may go on to another node first.
+/// Resolves if an incoming session ends with an error. Never resolves if it moves on to another
+/// node first.
 async fn over(client: &Client) {
     if !matches!(client.outbox.ended().await, Stop::Error(_)) {
         std::future::pending::<()>().await;
@@ -32,18 +34,18 @@ async fn over(client: &Client) {
 }
 
 impl Server {
-    /// Has a session of another node go on here. Its client can resume it then. `None` if that is not
-    /// possible; the session may have ended.
+    /// Takes over a session from another node, so that its client can resume it here. `None` if
+    /// that fails, in which case the session may have ended.
     pub async fn take_over(
         self: &Arc<Self>,
         session: &Arc<sessions::Session>,
     ) -> Option<Arc<Client>> {
-        // Whoever asks for it may go away meanwhile.
+        // Spawned, because the caller may be cancelled in the meantime.
         let taking = Arc::clone(self).take(Arc::clone(session));
         self.runtime.spawn(taking).await.ok().flatten()
     }
 
-    /// Takes the session of a node that stops.
+    /// Takes over a session from a node that is shutting down.
     pub(super) fn rescue(self: &Arc<Self>, from: Uuid, named: Named) {
         let server = Arc::clone(self);
         self.runtime.spawn(async move {
@@ -77,10 +79,11 @@ impl Server {
         let record = arrived.and_then(|whole| Record::decode(&whole));
         match (record, moved) {
             (Some(record), _) => Some(self.go_on(&session, listed, record).await),
-            // It has gone on already, and the next node gives it up.
+            // The session has already moved on, and the next node will end it.
             (None, Ok(())) if listed.departure.get().is_some() => None,
             (None, Ok(())) => {
-                // Nobody knows what the client has received. The log keeps its messages.
+                // It is unknown what the client has received. Its messages remain in the replicated
+                // state.
                 self.service.lose_session(jid, session.serial).await;
                 None
             }
@@ -93,14 +96,14 @@ impl Server {
         }
     }
 
-    /// Lets the session sleep here until its client comes.
+    /// Restores the session on this node, detached until its client resumes it.
     async fn go_on(
         self: &Arc<Self>,
         session: &sessions::Session,
         listed: Listed,
         mut record: Record,
     ) -> Arc<Client> {
-        // Only then the client is told what happens here.
+        // Events are only dispatched to the client once the dispatcher has seen the move.
         self.all_told().await;
         let client = Arc::clone(&listed);
         let (interest, shown) = (record.interest.take(), std::mem::take(&mut record.shown));
@@ -126,7 +129,7 @@ impl Server {
         client
     }
 
-    /// Somebody had shown himself to the client, who may have gone by now.
+    /// Restores directed presence from a sender that may have gone offline in the meantime.
     fn keep_shown(&self, sender: &Jid, client: &Client) {
         self.directed.add(sender, client.stream, &self.clients);
         if self.service.local().sessions.get(sender).is_none() {
@@ -149,7 +152,7 @@ impl Server {
         let Some(user) = session.jid.bare.localpart() else {
             return; // every session has a user
         };
-        // It gets the address of the client with the connection.
+        // The client's address is set when it resumes.
         let nowhere = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
         let session = Session::new(Arc::clone(self), user, nowhere, bound);
         self.runtime.spawn(session.run(None, progress));

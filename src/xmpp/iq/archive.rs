@@ -1,6 +1,6 @@
-//! The message archives of users and rooms (XEP-0313).
+//! Message archive management (MAM, XEP-0313) for users and rooms.
 //!
-//! The messages of a page are sent first, and then the answer, which says how to go on from there.
+//! The messages of a page are sent first, followed by the IQ result with the pagination cursors.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::xmpp::rooms::with_jid;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 
-/// How many messages a page has if the client does not say.
+/// The page size if the client requests none.
 const PAGE: usize = 50;
 /// The fields of a query, and their types.
 const FIELDS: [(&str, &str); 6] = [
@@ -35,7 +35,7 @@ const IDS: &str = "ids";
 const FORM_TYPE: &str = "FORM_TYPE";
 
 impl Request<'_> {
-    /// Answers a query, or the question which fields it can have.
+    /// Handles a query, or a request for the query form.
     pub async fn archive(&self) -> Answer {
         self.only_own_archive()?;
         self.own().answer(self.is_set).await
@@ -48,7 +48,7 @@ impl Request<'_> {
         self.own().metadata().await
     }
 
-    /// What is archived (XEP-0441): everything, and nobody can change that.
+    /// Archiving preferences (XEP-0441): everything is archived, and that cannot be changed.
     pub fn archive_preferences(&self) -> Answer {
         self.only_own_archive()?;
         let excluded = self.payload.child("never", ns::ARCHIVE);
@@ -88,9 +88,9 @@ pub struct ArchiveRequest<'r> {
     pub session: &'r Session,
     pub payload: &'r Element,
     pub owner: Owner,
-    /// Who answers.
+    /// The JID of the archive, which the results come from.
     pub address: &'r BareJid,
-    /// Whether the client may know who speaks in the room.
+    /// Whether the client may see the real JIDs of a room's occupants.
     pub shows_senders: bool,
 }
 
@@ -108,7 +108,8 @@ impl ArchiveRequest<'_> {
             return Err(StanzaCondition::Forbidden.into());
         }
         let mut page = service.archive_page(self.owner.clone(), query).await??;
-        // A message may have come since, and with it the ids that tell nothing.
+        // Read the state again: a message may have arrived since, and switched the archive to
+        // opaque ids.
         let state = service.local();
         let ids = service.archive_ids(&state);
         let fin = fin(&page, &ids);
@@ -134,7 +135,7 @@ impl ArchiveRequest<'_> {
         let id_of_sender = publisher.map(|by| self.session.occupant_id(self.address, &by.bare));
         let shown = publisher.filter(|_| self.shows_senders).map(with_jid);
         let more: Vec<Element> = id_of_sender.into_iter().chain(shown).collect();
-        // Those who were in the room had each an address of their own.
+        // A room message has no `to`, because each occupant received it under their own JID.
         let to = matches!(self.owner, Owner::User(_)).then_some(&*to);
         let original = StanzaText::archived(&message.stanza, &from, to, &more);
         let delay = Element::new("delay", ns::DELAY).with_attr("stamp", archived.at.to_stamp());
@@ -157,7 +158,7 @@ impl From<ArchiveError> for StanzaError {
             ArchiveError::Unknown => StanzaCondition::ItemNotFound,
             ArchiveError::TooMany => StanzaCondition::PolicyViolation,
             ArchiveError::Damaged(why) => {
-                tracing::error!(%why, "the archive of a user cannot be read");
+                tracing::error!(%why, "cannot read a message archive");
                 return StanzaCondition::InternalServerError.into();
             }
         };
@@ -180,7 +181,7 @@ pub async fn metadata(service: &Service, owner: Owner) -> Result<Element, Stanza
     Ok(metadata.with_children(ends.into_iter().flatten()))
 }
 
-/// What the server says behind the last message of a page.
+/// The `<fin/>` that follows the last message of a page.
 fn fin(page: &Page, ids: &ArchiveIds) -> Element {
     let id = |message: Option<&(u64, Archived)>| message.map(|(id, _)| ids.of(*id));
     let ends = id(page.messages.first()).zip(id(page.messages.last()));
@@ -214,7 +215,7 @@ fn form() -> Element {
         .with_children(fields)
 }
 
-/// Reads a query with its form and its page.
+/// Parses a query, including its form and its RSM element.
 fn query(element: &Element, known: &ArchiveIds) -> Result<Query, StanzaError> {
     let mut query = Query::default();
     if let Some(form) = Submitted::within(element) {
@@ -256,14 +257,14 @@ fn fill_in(query: &mut Query, form: Submitted, known: &ArchiveIds) -> Result<(),
     Ok(())
 }
 
-/// A date and time of XEP-0082.
+/// Parses an XEP-0082 date and time.
 fn time(text: &str) -> Result<Timestamp, StanzaError> {
     let time = DateTime::parse_from_rfc3339(text.trim());
     let time = time.map_err(|_| StanzaCondition::BadRequest)?;
     Ok(Timestamp(time.timestamp_millis()))
 }
 
-/// The message that the client names.
+/// Resolves an archive id from the client to the message's number.
 fn id(text: &str, known: &ArchiveIds) -> Result<u64, StanzaError> {
     let number = known.number(text);
     number.ok_or_else(|| ArchiveError::Unknown.into())

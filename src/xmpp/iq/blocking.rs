@@ -1,4 +1,4 @@
-//! The block list of a user (XEP-0191).
+//! The blocking command (XEP-0191).
 
 use std::sync::atomic::Ordering;
 
@@ -13,7 +13,7 @@ impl Request<'_> {
         self.only_to(&[To::Account])?;
         self.only_get()?;
         let session = self.session;
-        // From now on the client is told of changes, so none is missed.
+        // Enable pushes before reading the list, so that no change is missed.
         session.client.has_blocks.store(true, Ordering::SeqCst);
         let state = session.service().local();
         Ok(Some(list("blocklist", state.blocks.of(&session.user))))
@@ -29,7 +29,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// No address stands for all of them.
+    /// A request without items unblocks everyone.
     pub async fn unblock(&self) -> Answer {
         let jids = self.blocked()?;
         let (session, service) = (self.session, self.session.service());

@@ -1,5 +1,5 @@
-//! Service discovery (XEP-0030): what the server and an account can do. What does not work is not
-//! announced.
+//! Service discovery (XEP-0030) for the server, its services and accounts. Only features that work
+//! are advertised.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::xmpp::caps::{self, identity, info, server_info};
 use crate::xmpp::stream::{Element, StanzaCondition};
 use crate::xmpp::{ns, pubsub};
 
-/// What an account can do.
+/// The features of an account.
 const ACCOUNT: &[&str] = &[
     ns::DISCO_INFO,
     ns::DISCO_ITEMS,
@@ -29,8 +29,8 @@ const ACCOUNT: &[&str] = &[
     ns::PAGES,
     ns::STANZA_ID,
 ];
-/// What it can do besides if it has nodes: older protocols show the same bookmarks (XEP-0402 §6,
-/// XEP-0411) and the same picture (XEP-0398).
+/// The additional features of an account with PEP: legacy protocols expose the same bookmarks
+/// (XEP-0402 §6, XEP-0411) and the same avatar (XEP-0398).
 const WITH_NODES: &[&str] = &[
     ns::PUBSUB,
     "urn:xmpp:bookmarks:1#compat",
@@ -39,7 +39,7 @@ const WITH_NODES: &[&str] = &[
     "urn:xmpp:pep-vcard-conversion:0",
 ];
 
-/// What the service for publish-subscribe can do.
+/// The features of the PubSub service.
 const SERVICE: &[&str] = &[ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::PUBSUB];
 const SERVICE_NAME: &str = "Publish-Subscribe";
 
@@ -103,7 +103,8 @@ impl Request<'_> {
         }
     }
 
-    /// Whether the request is for an account of which the client may not know that there is one (§8).
+    /// Whether the request addresses an account whose existence must be hidden from the client
+    /// (§8).
     fn is_strange(&self, state: &State) -> bool {
         let To::Other(other) = &self.to else {
             return false;
@@ -149,7 +150,7 @@ impl Request<'_> {
         }
     }
 
-    /// The domains on which there are chat rooms.
+    /// The items of the MUC services that are not hidden.
     fn chat_services(&self, state: &State) -> Vec<Element> {
         let public = state.services.iter().filter(|(_, service)| !service.hidden);
         let item = |(domain, service): (&Domain, &Arc<MucService>)| {

@@ -1,4 +1,4 @@
-//! When somebody was here last, and since when the server is (XEP-0012).
+//! Last activity (XEP-0012): when a user was last online, and the server's uptime.
 
 use super::{Answer, Request, To};
 use crate::actions::visibility::may_know;
@@ -24,7 +24,8 @@ impl Request<'_> {
         Ok(Some(query.with_attr("seconds", seconds.to_string())))
     }
 
-    /// When a contact was here last, or nothing if he is now. Only those learn it who may see that.
+    /// When a contact was last online, or `None` if they are online now. Requires permission to see
+    /// their presence.
     fn last_seen(&self, state: &State, other: &BareJid) -> Result<Option<Timestamp>, StanzaError> {
         let own = &self.session.jid.bare;
         let name = other.local_user(self.session.service().domain());

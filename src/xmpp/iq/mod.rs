@@ -1,7 +1,7 @@
-//! Requests of clients (RFC 6120 §8.2.3): who answers which.
+//! Dispatches IQ requests to their handlers (RFC 6120 §8.2.3).
 //!
-//! Every request gets its answer at once, an error if nobody knows it: clients wait for answers and
-//! do nothing else.
+//! Every request gets a prompt response, which is an error if no handler exists, because clients
+//! may block until it arrives.
 
 pub mod archive;
 mod blocking;
@@ -37,35 +37,35 @@ use crate::state::blocks::StanzaKind;
 use crate::state::pubsub::Host;
 use crate::state::quotas::{Quota, QuotaExceeded};
 
-/// What a request is answered: what stands in the result, if anything.
+/// The result of an IQ handler: the payload of the response, if any.
 pub type Answer = Result<Option<Element>, StanzaError>;
 
-/// A request as a handler sees it.
+/// An IQ request, as passed to a handler.
 pub struct Request<'r> {
     pub session: &'r Session,
     pub is_set: bool,
-    /// The only element in the stanza.
+    /// The stanza's only child element.
     pub payload: &'r Element,
     pub to: To,
 }
 
-/// Whom a request is for.
+/// The recipient of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub enum To {
     Server,
-    /// The account of the client itself.
+    /// The client's own account.
     Account,
     /// Another account, which need not exist.
     Other(BareJid),
-    /// The service that has nodes of publish-subscribe.
+    /// The PubSub service.
     PubSub,
-    /// The service that takes files.
+    /// The HTTP file upload service.
     Upload,
-    /// The service that finds people.
+    /// The user search service.
     Search,
 }
 
-/// What the service for publish-subscribe answers.
+/// The requests that the PubSub service handles.
 const OF_PUBSUB: [(&str, &str); 5] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
@@ -73,14 +73,14 @@ const OF_PUBSUB: [(&str, &str); 5] = [
     ("pubsub", ns::PUBSUB),
     ("pubsub", ns::PUBSUB_OWNER),
 ];
-/// What the service for files answers.
+/// The requests that the upload service handles.
 const OF_UPLOAD: [(&str, &str); 4] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
     ("query", ns::DISCO_ITEMS),
     ("request", ns::UPLOAD),
 ];
-/// What the service for searches answers.
+/// The requests that the search service handles.
 const OF_SEARCH: [(&str, &str); 4] = [
     ("ping", ns::PING),
     ("query", ns::DISCO_INFO),
@@ -88,8 +88,8 @@ const OF_SEARCH: [(&str, &str); 4] = [
     ("query", ns::SEARCH),
 ];
 
-/// Answers an IQ stanza, or hands it on to another client. Results and errors have no answer; the
-/// server itself asks only what a client can do.
+/// Handles an IQ stanza, or forwards it to another client. Results and errors get no response. The
+/// only results that the server reads are those of its capability queries.
 pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Option<Element> {
     if let Some(to) = to.as_ref().filter(|to| is_client(session, to)) {
         return forward(session, stanza, to);
@@ -108,8 +108,8 @@ pub async fn answer(session: &Session, stanza: &Element, to: Option<Jid>) -> Opt
     }
 }
 
-/// The result of a request. That of the archive has to come behind the messages of its page, which
-/// are in the outbox.
+/// Builds the result of a request. A MAM result is queued in the outbox instead, because it must
+/// follow the messages of its page.
 pub fn give(session: &Session, stanza: &Element, payload: Option<Element>) -> Option<Element> {
     let is_page = payload
         .as_ref()
@@ -133,7 +133,7 @@ fn forward(session: &Session, stanza: &Element, to: &Jid) -> Option<Element> {
     let forwarded = stanza.clone().with_attr("from", from);
     let state = session.service().local();
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
-    // Who may not see somebody's presence may not ask how long he has been idle (XEP-0012 §4).
+    // Last activity is only available to those who may see the user's presence (XEP-0012 §4).
     let is_about_activity = is_request && stanza.child("query", ns::LAST_ACTIVITY).is_some();
     if is_about_activity && !may_know(&state, &session.jid.bare, &to.bare) {
         return StanzaError::new(StanzaCondition::Forbidden).answer(stanza);
@@ -192,7 +192,7 @@ fn addressee(session: &Session, stanza: &Element, to: Option<Jid>) -> Result<To,
     }
 }
 
-/// The service that has this address.
+/// The service at this JID.
 fn service_at(session: &Session, to: &Jid) -> Option<To> {
     let (state, domain) = (session.service().local(), session.service().domain());
     let services = [
@@ -259,7 +259,7 @@ impl Request<'_> {
         }
     }
 
-    /// Whose nodes the request can be about.
+    /// The PubSub host that the request addresses: the service or a PEP account.
     fn host(&self) -> Option<Host> {
         let service = self.session.service();
         let name = match &self.to {
@@ -272,7 +272,7 @@ impl Request<'_> {
         name.map(Host::Account)
     }
 
-    /// Whether the client gets copies of messages from now on (XEP-0280).
+    /// Enables or disables message carbons (XEP-0280).
     async fn carbons(&self, wanted: bool) -> Answer {
         self.only_to(&[To::Account])?;
         if !self.is_set {
@@ -286,7 +286,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// Refuses to change what can only be read.
+    /// Rejects a `set` on a read-only resource.
     fn only_get(&self) -> Result<(), StanzaError> {
         match self.is_set {
             true => Err(StanzaCondition::NotAllowed.into()),
@@ -294,7 +294,7 @@ impl Request<'_> {
         }
     }
 
-    /// Refuses what is meant for somebody else.
+    /// Rejects a request that is not addressed to one of these recipients.
     fn only_to(&self, to: &[To]) -> Result<(), StanzaError> {
         match to.contains(&self.to) {
             true => Ok(()),
@@ -307,7 +307,7 @@ fn unknown() -> Answer {
     Err(StanzaCondition::ServiceUnavailable.into())
 }
 
-/// Why an action did not happen, as clients are told.
+/// Maps a service error to a stanza error.
 impl From<ServiceError> for StanzaError {
     fn from(error: ServiceError) -> Self {
         let condition = match &error {
@@ -351,7 +351,7 @@ fn refused(refusal: &Refusal) -> StanzaError {
         Refusal::PrivacyListNotFound(_) => StanzaCondition::ItemNotFound,
         Refusal::UserExists(_) | Refusal::PrivacyListInUse(_) => StanzaCondition::Conflict,
         Refusal::TooMany(_) | Refusal::RosterFull(_) => StanzaCondition::ResourceConstraint,
-        // Of rooms: XEP-0045 §7.2, §8 and §9.
+        // MUC errors: XEP-0045 §7.2, §8 and §9.
         Refusal::RoomNotFound(_) | Refusal::ServiceNotFound(_) => StanzaCondition::ItemNotFound,
         Refusal::Banned | Refusal::NoVoice | Refusal::NotPrivileged => StanzaCondition::Forbidden,
         Refusal::MembersOnly => StanzaCondition::RegistrationRequired,

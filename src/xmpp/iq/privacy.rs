@@ -18,7 +18,8 @@ impl Request<'_> {
             (false, Some(list), None) if list.is("list", ns::PRIVACY) => {
                 self.privacy_list(&state, list)
             }
-            // The XEP does not define this, but slixmpp asks so for the active or default list.
+            // The XEP does not define this, but slixmpp requests the active or default list this
+            // way.
             (false, Some(child), None) if matches!(child.name(), "active" | "default") => {
                 Ok(Some(self.privacy_list_names(&state)))
             }

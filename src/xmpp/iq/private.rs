@@ -1,13 +1,13 @@
-//! Private XML storage (XEP-0049): clients keep elements here that only they understand.
+//! Private XML storage (XEP-0049): stores opaque elements for clients.
 //!
-//! Only the list of bookmarks is a view of items, which newer clients use.
+//! The bookmark list is the exception: it is a view of the PEP items that newer clients use.
 
 use super::{Answer, Request, To};
 use crate::actions::pubsub::{BOOKMARK_LIST, is_on};
 use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, Limits, StanzaCondition, StanzaError};
 
-/// The largest element, in bytes.
+/// The maximum size of an element, in bytes.
 const MOST: usize = 64 * 1024;
 
 impl Request<'_> {
@@ -50,7 +50,8 @@ impl Request<'_> {
         is_on(&self.session.service().local()) && key(element) == BOOKMARK_LIST
     }
 
-    /// What was kept under the name of the element, or the element itself, which is empty.
+    /// The element stored under this name and namespace, or else the empty element from the
+    /// request.
     async fn kept(&self, element: &Element) -> Answer {
         let query = Element::new("query", ns::PRIVATE);
         let state = self.session.service().local();

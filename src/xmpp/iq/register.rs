@@ -1,4 +1,5 @@
-//! Accounts from clients (XEP-0077): off unless an administrator sets Openfire's properties for it.
+//! In-band registration and password change (XEP-0077). Disabled unless an administrator sets
+//! Openfire's properties for it.
 
 use std::net::IpAddr;
 
@@ -12,20 +13,20 @@ use crate::xmpp::ns;
 use crate::xmpp::session::VIA;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, result};
 
-/// Whether anything of this works.
+/// Whether registration or password change is enabled.
 pub fn is_on(state: &State) -> bool {
     REGISTRATION.get(state) || PASSWORD_CHANGE.get(state)
 }
 
-/// What a client that has not logged in is offered.
+/// The stream feature offered before authentication.
 pub fn offer(state: &State) -> Option<Element> {
     REGISTRATION
         .get(state)
         .then(|| Element::new("register", ns::REGISTER_FEATURE))
 }
 
-/// Answers a client that has not logged in and wants an account; `None` if the stanza asks for
-/// something else.
+/// Handles a registration request from an unauthenticated client. `None` if the stanza is something
+/// else.
 pub async fn answer_stranger(
     service: &Service,
     address: IpAddr,
@@ -107,7 +108,7 @@ impl Request<'_> {
             .with_child(empty("password"))
     }
 
-    /// Nobody can change the password of somebody else.
+    /// Users can only change their own password.
     async fn change_password(&self) -> Answer {
         let (username, password) = credentials(self.payload)?;
         let session = self.session;

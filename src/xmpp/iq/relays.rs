@@ -1,4 +1,4 @@
-//! Servers by which clients call each other (XEP-0215).
+//! External service discovery (XEP-0215): the STUN/TURN servers for calls.
 
 use super::{Answer, Request, To};
 use crate::actions::relays::{Login, Relay, login, relays};
@@ -7,7 +7,7 @@ use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
 impl Request<'_> {
-    /// All of them, or those of one type, with a login for those that need one.
+    /// Lists all servers, or those of one type, with credentials where they are required.
     pub fn relays(&self) -> Answer {
         let kind = self.payload.attr("type");
         let wanted = |relay: &Relay| kind.is_none_or(|kind| relay.kind == kind);
@@ -16,7 +16,7 @@ impl Request<'_> {
         Ok(Some(answer.with_children(services)))
     }
 
-    /// A login for one of them. One that needs none is answered without.
+    /// Returns credentials for one server. A server that requires none is listed without them.
     pub fn relay_login(&self) -> Answer {
         let asked = self.payload.child("service", ns::RELAYS);
         let asked = asked.ok_or(StanzaCondition::BadRequest)?;

@@ -1,4 +1,4 @@
-//! What a client does with the roster of its user (RFC 6121 §2).
+//! Roster get and roster set (RFC 6121 §2).
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -20,10 +20,10 @@ impl Request<'_> {
         }
     }
 
-    /// The whole list, or nothing if the client has it already (§2.6).
+    /// The whole roster, or nothing if the client's version is current (§2.6).
     fn contacts(&self) -> Option<Element> {
         let session = self.session;
-        // From now on the client is told of changes, so none is missed.
+        // Enable pushes before reading the roster, so that no change is missed.
         session.client.has_roster.store(true, Ordering::SeqCst);
         let state = session.service().local();
         let owner = &session.jid.bare;
@@ -34,7 +34,7 @@ impl Request<'_> {
         (known != version).then(|| rosters::list(&state, owner).with_attr("ver", version))
     }
 
-    /// Adds, changes or removes one contact (§2.3 to §2.5).
+    /// Adds, updates or removes one roster item (§2.3 to §2.5).
     async fn set_contact(&self) -> Answer {
         let mut items = self.payload.children();
         let (Some(item), None) = (items.next(), items.next()) else {
@@ -56,7 +56,7 @@ impl Request<'_> {
     }
 }
 
-/// The groups of a contact. None may be empty or come twice (§2.3.3).
+/// The groups of a roster item. Empty and duplicate names are rejected (§2.3.3).
 fn groups(item: &Element) -> Result<Vec<String>, StanzaError> {
     let groups = item
         .children()

@@ -1,4 +1,4 @@
-//! Searches for people (XEP-0055). COMPAT(openfire): the form is that of its search plugin.
+//! User search (XEP-0055). COMPAT(openfire): the form matches that of Openfire's search plugin.
 
 use super::{Answer, Request, To};
 use crate::actions::people::Words;
@@ -12,24 +12,24 @@ use crate::xmpp::ns;
 use crate::xmpp::pages::Wanted;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// The service in the list of the server's services.
+/// The service's name in service discovery.
 pub const NAME: &str = "User Search";
-/// How many people one answer lists.
+/// The maximum number of users in one response.
 const LISTED_MAX: usize = 100;
-/// The longest text to search for, in bytes.
+/// The maximum length of a search term, in bytes.
 const TEXT_MAX: usize = 200;
-/// The field of the form with what is searched for.
+/// The form field that holds the search term.
 const TEXT: &str = "search";
 const HELP: &str = "Any part of a name finds somebody. An asterisk finds everybody.";
 
-/// What clients without forms fill in, and where it is searched.
+/// The search fields for clients without data forms, and the user fields that each one matches.
 const SIMPLE: [(&str, &[Field]); 4] = [
     ("first", &[Field::Name]),
     ("last", &[Field::Name]),
     ("nick", &[Field::Username, Field::Name]),
     ("email", &[Field::Email]),
 ];
-/// What they get.
+/// The result fields for clients without data forms.
 const COLUMNS: [(&str, Option<Field>); 4] = [
     ("first", Some(Field::Name)),
     ("last", None),
@@ -79,7 +79,7 @@ impl Request<'_> {
     }
 }
 
-/// What can be searched, for clients with and without forms.
+/// The search form, for clients with and without data forms.
 fn offered(state: &State) -> Element {
     let about = |name, text| Element::new(name, ns::DATA).with_text(text);
     let required = Element::new("required", ns::DATA);
@@ -97,7 +97,7 @@ fn offered(state: &State) -> Element {
         .with_child(form)
 }
 
-/// What a form asks for. Fields that are not there have the value that the empty form has.
+/// Parses a submitted data form. Omitted fields take the form's default value.
 fn filled_in(query: &Element) -> Result<Vec<Condition>, StanzaError> {
     let form = Submitted::within(query).ok_or(StanzaCondition::BadRequest)?;
     let mut fields = Vec::new();
@@ -111,7 +111,7 @@ fn filled_in(query: &Element) -> Result<Vec<Condition>, StanzaError> {
     text.map(|text| condition(&fields, &text)).collect()
 }
 
-/// What a client without forms asks for.
+/// Parses the request of a client without data forms.
 fn simple(query: &Element) -> Result<Vec<Condition>, StanzaError> {
     let given = SIMPLE.iter().filter_map(|(name, fields)| {
         let text = query.child(name, ns::SEARCH)?.text();
@@ -131,7 +131,7 @@ fn condition(fields: &[Field], text: &str) -> Result<Condition, StanzaError> {
     })
 }
 
-/// What a client asks for.
+/// A parsed search request.
 struct Asked {
     people: PeopleSearch,
     part: Wanted,
@@ -192,7 +192,7 @@ impl Asked {
             .with_children(people.map(row))
     }
 
-    /// Somebody, for a client without forms.
+    /// One result, for a client without data forms.
     fn item(&self, open: &[Field], name: &Localpart, user: &User) -> Element {
         let cells = COLUMNS.iter().map(|(column, field)| {
             let known = field.filter(|field| open.contains(field));

@@ -1,5 +1,4 @@
-//! What clients ask to learn whether the server is there, and what it is: XEP-0199, XEP-0092,
-//! XEP-0202.
+//! Ping (XEP-0199), software version (XEP-0092) and entity time (XEP-0202).
 
 use super::{Answer, Request, To};
 use crate::base::clock::Timestamp;

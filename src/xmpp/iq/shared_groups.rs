@@ -1,6 +1,7 @@
 //! COMPAT(openfire): lists the shared groups in a user's roster.
 //!
-//! Spark asks at each login, and does not offer to remove or rename the contacts in these groups.
+//! Spark requests this at each login, and does not offer to remove or rename the contacts in these
+//! groups.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Slots to upload files (XEP-0363).
+//! Slot requests for HTTP file upload (XEP-0363).
 
 use super::{Answer, Request, To};
 use crate::actions::files::{NoSlot, address, largest};
@@ -11,10 +11,10 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// The service in the list of the server's services.
+/// The service's name in service discovery.
 pub const NAME: &str = "File Upload";
 
-/// What the service can do, and the size of the largest file.
+/// The service's features and its maximum file size.
 pub fn service_info(state: &State) -> Element {
     let identity = identity("store", "file").with_attr("name", NAME);
     let features = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::UPLOAD];
@@ -67,7 +67,7 @@ impl Request<'_> {
     }
 }
 
-/// Why there is no slot, as the XEP words it.
+/// The stanza error for a rejected slot request, as XEP-0363 specifies it.
 fn refused(why: &NoSlot, asked: &Element) -> StanzaError {
     let error = match why {
         NoSlot::TooLarge(most) => {

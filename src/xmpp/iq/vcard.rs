@@ -1,4 +1,4 @@
-//! vCards (XEP-0054): the same that the API shows.
+//! vCards (XEP-0054). They are the same ones that the REST API serves.
 
 use super::{Answer, Request, To};
 use crate::actions::vcards::OWN_MAX;
@@ -7,8 +7,8 @@ use crate::state::State;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// The vCard of somebody, with the picture if the client may see that. Nobody can tell an account
-/// without a vCard from a name that nobody has.
+/// A user's vCard, with the photo if the client may see it. An account without a vCard is
+/// indistinguishable from one that does not exist.
 pub async fn vcard_of(session: &Session, state: &State, owner: &BareJid) -> Answer {
     let service = session.service();
     let name = owner.local_user(service.domain());

@@ -1,22 +1,22 @@
-//! Binds a login to its TLS connection (RFC 5802 §6).
+//! SCRAM channel binding (RFC 5802 §6): ties a login to its TLS connection.
 //!
-//! Somebody between client and server has two connections. What the client signs of its own one
-//! does not fit the other, so the password is of no use there.
+//! A man in the middle has two TLS connections. The client's proof covers the binding data of one,
+//! so it is invalid on the other.
 
 use super::SaslFailure;
 use crate::xmpp::names::names;
 
 names! {
-    /// What of a connection can be signed, the best first.
+    /// The channel binding types, strongest first.
     BindingType {
-        /// A secret of this connection alone (RFC 9266).
+        /// Keying material that is unique to the connection (RFC 9266).
         Exporter = "tls-exporter",
         /// The hash of the server's certificate (RFC 5929 §4).
         ServerEndPoint = "tls-server-end-point",
     }
 }
 
-/// What a client signs of its connection.
+/// The channel binding data of a connection.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ChannelBinding {
     pub kind: BindingType,
@@ -29,14 +29,14 @@ impl std::fmt::Debug for ChannelBinding {
     }
 }
 
-/// What a client says of channel binding.
+/// The channel binding flag of the client's GS2 header.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Flag {
-    /// `n`: it cannot do that.
+    /// `n`: the client does not support channel binding.
     Unable,
-    /// `y`: it could, but thinks that the server cannot.
+    /// `y`: the client supports it, but believes that the server does not.
     NotOffered,
-    /// `p`: it signs this.
+    /// `p`: the client uses this channel binding type.
     Signs(String),
 }
 
@@ -50,15 +50,15 @@ impl Flag {
         }
     }
 
-    /// What the client has to sign. `binds` says whether it has chosen a mechanism for that, and
-    /// `offered` what it could choose from.
+    /// The binding data that the client's proof must cover. `binds` is whether it chose a `-PLUS`
+    /// mechanism, and `offered` holds the connection's channel bindings.
     pub(super) fn expected(
         &self,
         binds: bool,
         offered: &[ChannelBinding],
     ) -> Result<Vec<u8>, SaslFailure> {
         match (self, binds) {
-            // Somebody has taken the better mechanisms out of our list.
+            // A downgrade attack: the `-PLUS` mechanisms were stripped from our list.
             (Self::NotOffered, _) if !offered.is_empty() => Err(SaslFailure::Downgraded),
             (Self::Unable | Self::NotOffered, false) => Ok(Vec::new()),
             (Self::Signs(kind), true) => {

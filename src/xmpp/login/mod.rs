@@ -1,6 +1,6 @@
-//! The server's side of SASL (RFC 6120 §6, XEP-0388), as a machine that neither waits nor looks anything up.
-//! It says what it needs to know and is told, so it works the same with any storage and in any
-//! test.
+//! The server side of SASL (RFC 6120 §6) and SASL2 (XEP-0388), as a sans-I/O state machine. It
+//! returns the lookups that it needs and the caller supplies their results, so it is independent of
+//! storage and easy to test.
 
 mod channel;
 mod offer;
@@ -29,75 +29,76 @@ pub use sasl::{Mechanism, Profile, SaslFailure};
 use scram::{ClientFirst, Exchange};
 pub use upgrade::Upgrade;
 
-/// How often a client may fail on one stream (RFC 6120 §6.4.5 asks for 2 to 5).
+/// The maximum number of failed attempts on one stream (RFC 6120 §6.4.5 recommends 2 to 5).
 const FAILURES: u8 = 3;
 
-/// What to do next.
+/// What the caller must do next.
 #[derive(Debug)]
 pub enum Next {
-    /// Send it, and wait for the client.
+    /// Send the element, and wait for the client.
     Send(Element),
     /// Look up the credential of the account `name`, and call [`Login::credential`].
     Credential {
-        /// The name as accounts are stored, if it can be one of an account.
+        /// The normalized username, or the raw name if it is not a valid one.
         name: String,
-        /// Which credential.
+        /// The hash function of the credential.
         hash: ScramHash,
     },
-    /// Check the password, and call [`Login::password`]. It has to take as long for a name that
-    /// nobody has.
+    /// Verify the password, and call [`Login::password`]. This must take equally long for an
+    /// unknown user.
     Password {
-        /// As for a credential.
+        /// As in `Credential`.
         name: String,
-        /// What the client says is the password.
+        /// The password that the client sent.
         password: Secret,
     },
-    /// Look up the tokens of this device of the account `name`, and call [`Login::tokens`].
+    /// Look up the FAST tokens of this device of the account `name`, and call [`Login::tokens`].
     Tokens {
-        /// As for a credential.
+        /// As in `Credential`.
         name: String,
         device: Uuid,
     },
-    /// Look whether the account is locked, and call [`Login::locked`].
+    /// Check whether the account is locked, and call [`Login::locked`].
     Locked(Localpart),
-    /// Draw a salt for new keys, and call [`Login::salt`].
+    /// Generate a salt for new SCRAM credentials, and call [`Login::salt`].
     Salt,
-    /// Give these keys to the account, and call [`Login::upgraded`].
+    /// Store the upgraded SCRAM credentials, and call [`Login::upgraded`].
     Upgrade(Box<Upgrade>),
-    /// The client is this user. Send the element, and read a new stream. But if there is a
-    /// [`Request`], the stream goes on, and the element needs what came of that.
+    /// The client has authenticated as this user. Send the element and restart the stream. If there
+    /// is a [`Request`], the stream continues instead, and the request's results must be added to
+    /// the element.
     Done(Localpart, Element),
-    /// The client has failed too often. Send the element, and end the stream with the error.
+    /// The client has failed too often. Send the element, and close the stream with the error.
     End(Element, StreamError),
 }
 
-/// A client that has not logged in yet.
+/// The SASL state machine of an unauthenticated client.
 #[derive(Debug)]
 pub struct Login {
     domain: Domain,
     offer: Offer,
-    /// Who the client has said it is when it opened the stream.
+    /// The `from` of the client's stream header.
     from: Option<BareJid>,
     failures: u8,
     profile: Profile,
-    /// What the client wants together with its login. Only XEP-0388 has that.
+    /// The client's inline requests. SASL2 only.
     pub request: Option<Box<Request>>,
     step: Step,
 }
 
-/// What is being waited for.
+/// What the state machine is waiting for.
 #[derive(Debug, Default)]
 enum Step {
     #[default]
     Auth,
-    /// The first message of a mechanism that the client chose without one.
+    /// The first message of a mechanism that the client chose without an initial response.
     First(Mechanism),
     Credential(ClientFirst, Account),
     Proof(Exchange, Account),
     Password(Account),
     Token(token::Proof, Account),
-    /// The data is for the client if the account is not locked. If it has weak keys alone, they are
-    /// here, and the client is asked for better ones.
+    /// The lockout check. Holds the mechanism's final data for the client, and the account's weak
+    /// credential if the client is to be asked for a hash upgrade.
     Locked(Localpart, Vec<u8>, Option<Credential>),
     Task(upgrade::Weak),
     Salt(upgrade::Weak),
@@ -105,11 +106,11 @@ enum Step {
     Upgraded(Localpart),
 }
 
-/// Whom a client wants to be; `None` if no account can have the name.
+/// The account that a client claims. `None` if the name is not a valid username.
 type Account = Option<Localpart>;
 
 impl Login {
-    /// For a stream on which this was offered.
+    /// Creates the state machine for a stream on which `offer` was advertised.
     pub fn new(domain: Domain, offer: Offer) -> Self {
         Self {
             domain,
@@ -122,13 +123,13 @@ impl Login {
         }
     }
 
-    /// For a client that has named its account.
+    /// Sets the account that the client named in its stream header.
     #[must_use]
     pub fn from(self, from: Option<BareJid>) -> Self {
         Self { from, ..self }
     }
 
-    /// Takes an element that the client sent in the namespace of SASL.
+    /// Handles a SASL element from the client.
     pub fn receive(&mut self, element: &Element) -> Next {
         let (step, profile) = (std::mem::take(&mut self.step), Profile::of(element));
         if matches!(step, Step::Auth) {
@@ -153,8 +154,8 @@ impl Login {
         next.unwrap_or_else(|failure| self.fail(failure))
     }
 
-    /// Takes the credential that was asked for; [`Credential::of_nobody`] if there is none. `nonce`
-    /// is random.
+    /// Supplies the requested credential, or [`Credential::of_nobody`] if there is none. `nonce`
+    /// must be random.
     pub fn credential(&mut self, credential: Credential, nonce: [u8; 18]) -> Next {
         let Step::Credential(first, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
@@ -164,7 +165,7 @@ impl Login {
         Next::Send(self.profile.challenge(&challenge))
     }
 
-    /// Takes whether the password was right.
+    /// Supplies the result of the password check.
     pub fn password(&mut self, is_right: bool) -> Next {
         match std::mem::take(&mut self.step) {
             Step::Password(Some(user)) if is_right => self.proven(user, Vec::new(), None),
@@ -173,7 +174,7 @@ impl Login {
         }
     }
 
-    /// Takes whether the account is locked. Only its owner hears of that.
+    /// Supplies the result of the lockout check. Only an authenticated user learns of a lockout.
     pub fn locked(&mut self, is_locked: bool) -> Next {
         match std::mem::take(&mut self.step) {
             Step::Locked(..) if is_locked => self.fail(SaslFailure::AccountDisabled),
@@ -193,12 +194,12 @@ impl Login {
         self.fail(SaslFailure::AccountDisabled)
     }
 
-    /// Too many logins have failed, so nobody looks at this one.
+    /// Rejects the attempt unchecked, because too many logins have failed.
     pub fn throttled(&mut self) -> Next {
         self.fail(SaslFailure::Throttled)
     }
 
-    /// What was asked for cannot be told now.
+    /// The requested lookup is temporarily unavailable.
     pub fn unavailable(&mut self) -> Next {
         self.fail(SaslFailure::TemporaryAuthFailure)
     }
@@ -214,7 +215,7 @@ impl Login {
         self.first(mechanism, first)
     }
 
-    /// The same as XEP-0388 has it, where clients can also have tokens.
+    /// Handles the `<authenticate/>` of SASL2, which also supports FAST tokens.
     fn authenticate(&mut self, element: &Element) -> Result<Next, SaslFailure> {
         if !self.offer.is_extended {
             return Err(SaslFailure::InvalidMechanism);
@@ -260,7 +261,7 @@ impl Login {
         })
     }
 
-    /// The account of a name, and the name as it is stored. Nobody can act for somebody else.
+    /// The account for a name, and the normalized name. An authzid must name the same account.
     fn account(&self, name: &str, authzid: Option<&str>) -> Result<(Account, String), SaslFailure> {
         let account = userref::path_user(name, &self.domain).local().cloned();
         if let Some(authzid) = authzid {
@@ -297,7 +298,7 @@ impl Login {
         Next::Locked(user)
     }
 
-    /// Refuses the login.
+    /// Fails the current attempt.
     pub fn fail(&mut self, failure: SaslFailure) -> Next {
         self.failures += 1;
         let element = failure.to_element(self.profile);

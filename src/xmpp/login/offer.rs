@@ -1,4 +1,4 @@
-//! What a client can log in with.
+//! The SASL mechanisms and SASL2 features that are offered to a client.
 
 use super::{ChannelBinding, Mechanism, upgrade};
 use crate::base::secrets::ScramHash;
@@ -11,17 +11,17 @@ pub struct Offer {
     pub(super) bindings: Vec<ChannelBinding>,
     /// Whether the connection is encrypted.
     is_secure: bool,
-    /// Whether clients can log in as XEP-0388 says.
+    /// Whether SASL2 (XEP-0388) is offered.
     pub(super) is_extended: bool,
-    /// Whether clients can log in with tokens.
+    /// Whether FAST token authentication is offered.
     pub(super) has_tokens: bool,
-    /// Whether the account has weak keys alone, and can get better ones.
+    /// Whether the account only has weak SCRAM credentials, so that a hash upgrade is offered.
     pub(super) adds_keys: bool,
 }
 
 impl Offer {
-    /// To a client whose account has keys with these hashes. `bindings` is what it can sign of its
-    /// connection. The password itself is for encrypted connections alone.
+    /// The offer for an account that has SCRAM credentials for these hashes. `bindings` are the
+    /// connection's channel bindings. PLAIN is only offered on encrypted connections.
     pub fn new(hashes: &[ScramHash], bindings: Vec<ChannelBinding>, is_secure: bool) -> Self {
         let is_offered = |mechanism: &Mechanism| match mechanism.scram() {
             Some((hash, binds)) => hashes.contains(&hash) && !(binds && bindings.is_empty()),
@@ -38,8 +38,8 @@ impl Offer {
         }
     }
 
-    /// The same with what only XEP-0388 has, which is for encrypted connections alone. `names_account`
-    /// says whether the client has named its account, and `has_tokens` whether clients get tokens.
+    /// Adds SASL2, if the connection is encrypted. `names_account` is whether the client has named
+    /// its account, and `has_tokens` whether FAST tokens are enabled.
     #[must_use]
     pub fn extended(self, names_account: bool, has_tokens: bool) -> Self {
         let hashes = self.mechanisms.iter().filter_map(|one| one.scram());
@@ -52,8 +52,8 @@ impl Offer {
         }
     }
 
-    /// The feature of XEP-0388: the same mechanisms, and what a client can have together with its
-    /// login. `in_bind` can be switched on with a new session.
+    /// The SASL2 stream feature: the same mechanisms, and the inline features. `bind_features` can
+    /// be enabled inline with Bind 2.
     pub fn feature(&self, in_bind: &[&'static str]) -> Option<Element> {
         let mechanism =
             |namespace| move |name| Element::new("mechanism", namespace).with_text(name);
@@ -77,7 +77,7 @@ impl Offer {
         self.is_extended.then_some(authentication)
     }
 
-    /// The names of the mechanisms, the best one first.
+    /// The names of the mechanisms, strongest first.
     pub fn mechanisms(&self) -> impl Iterator<Item = &'static str> {
         self.mechanisms.iter().map(|one| one.name())
     }

@@ -1,4 +1,4 @@
-//! The message of PLAIN (RFC 4616): whom to act for, the name, and the password.
+//! Parses the SASL PLAIN message (RFC 4616): authzid, username and password.
 
 use super::SaslFailure;
 

@@ -1,5 +1,5 @@
-//! What a client wants together with its login (XEP-0388 §2.3). Nothing of it happens before the
-//! client has proven who it is.
+//! The inline requests of a SASL2 authentication (XEP-0388 §2.3). None is executed before the
+//! client has authenticated.
 
 use std::sync::Arc;
 
@@ -14,36 +14,36 @@ use crate::state::devices::{DeviceLogin, Signed, Token};
 use crate::xmpp::ns;
 use crate::xmpp::stream::Element;
 
-/// The longest name of a program or a machine, in characters. A longer one is cut.
+/// The maximum length of a software or device name, in characters. Longer names are truncated.
 const NAME_MAX: usize = 100;
 
 #[derive(Debug, Default)]
 pub struct Request {
-    /// The device of the client, if it names one.
+    /// The client's device, if it identifies one.
     pub device: Option<DeviceLogin>,
-    /// The session that it wants to go on with (XEP-0198).
+    /// The `<resume/>` of the session to resume (XEP-0198).
     pub resume: Option<Element>,
     pub bind: Option<Bind>,
-    /// What it can sign with the token that it wants.
+    /// The channel binding of the FAST token that the client requests.
     pub token: Option<Signed>,
-    /// The token that it has logged in with.
+    /// The token that the client has authenticated with.
     pub used: Option<Token>,
-    /// Whether that token ends with this login.
+    /// Whether the client asks to invalidate that token.
     pub(super) is_last: bool,
-    /// Whether the client can make better keys (XEP-0480).
+    /// Whether the client supports the SCRAM hash upgrade (XEP-0480).
     pub(super) adds_keys: bool,
 }
 
-/// A new session (XEP-0386).
+/// A Bind 2 request for a new session (XEP-0386).
 #[derive(Debug, Default)]
 pub struct Bind {
-    /// The name of the program, for the resource.
+    /// The client's software tag, which prefixes the resource.
     pub tag: Option<String>,
-    /// Whether the client wants copies of messages (XEP-0280).
+    /// Whether to enable message carbons (XEP-0280).
     pub carbons: bool,
-    /// Switches stream management on (XEP-0198).
+    /// The `<enable/>` of stream management (XEP-0198).
     pub enable: Option<Element>,
-    /// Whether nobody looks at the client (XEP-0352).
+    /// Whether the client starts inactive (XEP-0352).
     pub is_inactive: bool,
 }
 
@@ -95,7 +95,7 @@ impl Bind {
     }
 }
 
-/// The device that a client says it is. Without an id it is none.
+/// The device that `<user-agent/>` describes. `None` if it has no id.
 fn device(agent: &Element) -> Result<Option<DeviceLogin>, SaslFailure> {
     let Some(id) = agent.attr("id") else {
         return Ok(None);

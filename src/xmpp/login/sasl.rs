@@ -1,4 +1,4 @@
-//! How SASL stands in XML: as in RFC 6120 §6.4 and §6.5, or as in XEP-0388.
+//! The XML encoding of SASL, in the profiles of RFC 6120 (§6.4, §6.5) and XEP-0388.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,23 +9,23 @@ use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, LANGUAGE};
 
 names! {
-    /// The mechanisms that there are, the best one first.
+    /// The supported mechanisms, strongest first.
     Mechanism {
-        /// RFC 7677, bound to the connection.
+        /// RFC 7677, with channel binding.
         ScramSha256Plus = "SCRAM-SHA-256-PLUS",
-        /// RFC 5802, bound to the connection.
+        /// RFC 5802, with channel binding.
         ScramSha1Plus = "SCRAM-SHA-1-PLUS",
         /// RFC 7677.
         ScramSha256 = "SCRAM-SHA-256",
         /// RFC 5802.
         ScramSha1 = "SCRAM-SHA-1",
-        /// RFC 4616; for encrypted streams alone.
+        /// RFC 4616. Only offered on encrypted streams.
         Plain = "PLAIN",
     }
 }
 
 impl Mechanism {
-    /// Of a SCRAM mechanism its hash, and whether it binds the login to the connection.
+    /// For a SCRAM mechanism, its hash and whether it uses channel binding.
     pub(super) fn scram(self) -> Option<(ScramHash, bool)> {
         match self {
             Self::ScramSha256Plus => Some((ScramHash::Sha256, true)),
@@ -38,41 +38,42 @@ impl Mechanism {
 }
 
 names! {
-    /// Why a client is not logged in (RFC 6120 §6.5).
+    /// Why authentication failed (RFC 6120 §6.5).
     SaslFailure {
-        /// The client has stopped it.
+        /// The client aborted the exchange.
         Aborted = "aborted",
         /// The account is locked.
         AccountDisabled = "account-disabled",
-        /// The token has ended, and the client needs the password.
+        /// The FAST token has expired or was revoked, or the directory password has expired.
         CredentialsExpired = "credentials-expired",
         /// Not base64.
         IncorrectEncoding = "incorrect-encoding",
-        /// The client wants to act for somebody else.
+        /// The authzid names another identity.
         InvalidAuthzid = "invalid-authzid",
         /// A mechanism that was not offered.
         InvalidMechanism = "invalid-mechanism",
-        /// Not what the mechanism prescribes.
+        /// The message does not conform to the mechanism.
         MalformedRequest = "malformed-request",
         /// A wrong name or password.
         NotAuthorized = "not-authorized",
-        /// The server cannot tell now.
+        /// The server cannot verify the credentials at the moment.
         TemporaryAuthFailure = "temporary-auth-failure",
-        /// Too many logins have failed lately.
+        /// Too many logins have failed recently.
         Throttled = "temporary-auth-failure",
-        /// The user has as many sessions as are allowed.
+        /// The user has reached the session limit.
         TooManySessions = "temporary-auth-failure",
-        /// The client has signed another connection than this one.
+        /// The channel binding data does not match this connection.
         OtherChannel = "not-authorized",
-        /// The client has not seen that connections can be bound here.
+        /// The client believes that the server lacks channel binding, which indicates a downgrade
+        /// attack.
         Downgraded = "malformed-request",
-        /// The client has signed what the server does not know.
+        /// The client uses an unsupported channel binding type.
         UnknownBinding = "malformed-request",
     }
 }
 
 impl SaslFailure {
-    /// What the client is told.
+    /// The `<failure/>` element for the client.
     pub fn to_element(self, profile: Profile) -> Element {
         let text = |text| {
             let element = Element::new("text", profile.namespace()).with_lang(LANGUAGE);
@@ -83,7 +84,7 @@ impl SaslFailure {
             .with_children(self.text().map(text))
     }
 
-    /// More about it. What can happen to SCRAM has its names in RFC 5802 §7.
+    /// The descriptive text. SCRAM errors use their names from RFC 5802 §7.
     fn text(self) -> Option<&'static str> {
         match self {
             Self::Throttled => Some("too many logins have failed; try again in a minute"),
@@ -98,18 +99,18 @@ impl SaslFailure {
     }
 }
 
-/// Which elements the client logs in with.
+/// The SASL profile that the client uses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Profile {
-    /// Those of RFC 6120.
+    /// SASL as in RFC 6120.
     #[default]
     Core,
-    /// Those of XEP-0388.
+    /// SASL2 (XEP-0388).
     Extensible,
 }
 
 impl Profile {
-    /// That of an element of the client.
+    /// The profile that an element from the client belongs to.
     pub(super) fn of(element: &Element) -> Self {
         match element.namespace() {
             ns::SASL2 => Self::Extensible,
@@ -124,7 +125,7 @@ impl Profile {
         }
     }
 
-    /// What has the first message of the mechanism, if the client sends one at once.
+    /// The element that holds the initial response, if the client sends one.
     pub(super) fn first(self, element: &Element) -> Option<&Element> {
         match self {
             Self::Core => Some(element).filter(|element| !element.text().is_empty()),
@@ -132,7 +133,7 @@ impl Profile {
         }
     }
 
-    /// What the mechanism says in an element. In RFC 6120 `=` stands for nothing.
+    /// Decodes the mechanism's data in an element. In RFC 6120, `=` means empty data.
     pub(super) fn payload(self, element: &Element) -> Result<Vec<u8>, SaslFailure> {
         let text = element.text();
         if self == Self::Core && text == "=" {
@@ -146,7 +147,7 @@ impl Profile {
         with_text(Element::new("challenge", self.namespace()), text.as_bytes())
     }
 
-    /// The last word of a mechanism that has succeeded.
+    /// The `<success/>` element, with the mechanism's final data.
     pub(super) fn success(self, data: &[u8]) -> Element {
         match self {
             Self::Core => with_text(Element::new("success", ns::SASL), data),
@@ -155,7 +156,7 @@ impl Profile {
     }
 }
 
-/// The end of a mechanism in XEP-0388.
+/// A SASL2 element that carries the mechanism's final data in `<additional-data/>`.
 pub(super) fn with_data(name: &'static str, data: &[u8]) -> Element {
     let more = || with_text(Element::new("additional-data", ns::SASL2), data);
     Element::new(name, ns::SASL2).with_children((!data.is_empty()).then(more))
@@ -168,7 +169,7 @@ fn with_text(element: Element, data: &[u8]) -> Element {
     }
 }
 
-/// A message of a mechanism that sends texts.
+/// Decodes a message of a text-based mechanism.
 pub(super) fn text(message: Vec<u8>) -> Result<String, SaslFailure> {
     String::from_utf8(message).map_err(|_| SaslFailure::MalformedRequest)
 }

@@ -8,19 +8,19 @@ use super::SaslFailure;
 use super::channel::Flag;
 use crate::base::secrets::Credential;
 
-/// The first message of a client.
+/// The `client-first-message`.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ClientFirst {
-    /// Whom the client wants to act for.
+    /// The authorization identity.
     pub(super) authzid: Option<String>,
-    /// Who it is.
+    /// The username.
     pub(super) name: String,
-    /// What it says of channel binding.
+    /// The channel binding flag.
     pub(super) flag: Flag,
     nonce: String,
-    /// What the client has to repeat: the part before `bare`, and what it signs of its connection.
+    /// The expected `c=` value, before base64: the GS2 header and the channel binding data.
     pub(super) channel: Vec<u8>,
-    /// All but what is about the channel.
+    /// The `client-first-message-bare`: the message without its GS2 header.
     bare: String,
 }
 
@@ -53,19 +53,20 @@ impl ClientFirst {
     }
 }
 
-/// A login whose proof has not come yet.
+/// A SCRAM exchange that is waiting for the client's proof.
 #[derive(Debug)]
 pub(super) struct Exchange {
     pub(super) credential: Credential,
-    /// The nonces of both sides.
+    /// The combined client and server nonce.
     nonce: String,
     channel: Vec<u8>,
-    /// What was said so far: both sides sign it.
+    /// The `AuthMessage` so far, which both sides sign.
     said: String,
 }
 
 impl Exchange {
-    /// Answers the first message; also what to send. `nonce` is the server's part of it.
+    /// Starts the exchange, and returns it with the `server-first-message`. `nonce` is the server's
+    /// part of the nonce.
     pub(super) fn begin(first: ClientFirst, credential: Credential, nonce: &str) -> (Self, String) {
         let nonce = first.nonce + nonce;
         let salt = STANDARD.encode(credential.salt());
@@ -82,7 +83,8 @@ impl Exchange {
         )
     }
 
-    /// Checks the proof; what proves to the client that this is its server.
+    /// Verifies the client's proof, and returns the `server-final-message` with the server's
+    /// signature.
     pub(super) fn finish(&self, message: &str) -> Result<String, SaslFailure> {
         let (rest, proof) = message
             .rsplit_once(",p=")
@@ -105,7 +107,7 @@ impl Exchange {
         Ok(format!("v={}", STANDARD.encode(signature)))
     }
 
-    /// Whether who made the proof has the key of which we keep the hash.
+    /// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
     fn is_proof(&self, proof: &[u8], said: &str) -> bool {
         let (hash, stored_key) = (self.credential.hash(), self.credential.stored_key());
         let signature = hash.hmac(stored_key, said.as_bytes());
@@ -120,7 +122,7 @@ fn value<'m>(attribute: Option<&'m str>, name: &str) -> Result<&'m str, SaslFail
     value.ok_or(SaslFailure::MalformedRequest)
 }
 
-/// The value of an attribute that holds a name: `=2C` is a comma in it, and `=3D` an equals sign.
+/// Decodes a `saslname` attribute, in which `=2C` is a comma and `=3D` an equals sign.
 fn name(attribute: &str, prefix: &str) -> Result<String, SaslFailure> {
     let mut parts = value(Some(attribute), prefix)?.split('=');
     let mut name = parts.next().unwrap_or_default().to_owned();

@@ -34,7 +34,7 @@ fn response(message: &str) -> Element {
     Element::new("response", ns::SASL).with_text(STANDARD.encode(message))
 }
 
-/// What the client is told, or the name of the failure.
+/// The decoded data that is sent to the client, or the name of the failure condition.
 fn said(next: &Next) -> String {
     let (Next::Send(element) | Next::End(element, _) | Next::Done(_, element)) = next else {
         panic!("{next:?}")
@@ -55,7 +55,7 @@ fn nobody(hash: ScramHash, name: &str) -> Credential {
     Credential::of_nobody(hash, name, b"secret", DEFAULT_ITERATIONS)
 }
 
-/// The value of an attribute in a message of SCRAM.
+/// The value of an attribute in a SCRAM message.
 fn value<'m>(message: &'m str, name: &str) -> &'m str {
     message
         .split(',')
@@ -63,12 +63,12 @@ fn value<'m>(message: &'m str, name: &str) -> &'m str {
         .unwrap()
 }
 
-/// What a client that plays by the rules says before its proof.
+/// The `client-final-message-without-proof` of a conforming client.
 fn last(header: &str, challenge: &str) -> String {
     format!("c={},r={}", STANDARD.encode(header), value(challenge, "r="))
 }
 
-/// The client's last message with the proof that belongs to it, as RFC 5802 §3 makes it.
+/// The `client-final-message` with its proof, computed as in RFC 5802 §3.
 fn prove(hash: ScramHash, password: &str, bare: &str, challenge: &str, last: &str) -> String {
     let salt = STANDARD.decode(value(challenge, "s=")).unwrap();
     let client_key = client_key(
@@ -103,7 +103,7 @@ fn salted(hash: ScramHash, password: &str, salt: &[u8], iterations: u32) -> Vec<
     }
 }
 
-/// A login by SCRAM up to the answer to the proof.
+/// Runs a SCRAM exchange up to the response to the proof.
 fn scram(login: &mut Login, shown: Credential, password: &str, header: &str, name: &str) -> Next {
     let hash = shown.hash();
     let mechanism = HASHES.iter().find(|(other, _)| *other == hash).unwrap().1;
@@ -118,7 +118,7 @@ fn scram(login: &mut Login, shown: Credential, password: &str, header: &str, nam
     login.receive(&response(&prove(hash, password, &bare, &challenge, &last)))
 }
 
-/// The exchange that an RFC prints for the user `user` with the password `pencil`.
+/// Checks an RFC's example exchange for the user `user` with the password `pencil`.
 fn rfc(hash: ScramHash, salt: &str, nonces: [&str; 2], proof: &str, signature: &str) {
     let bytes = STANDARD.decode(salt).unwrap();
     let salted = salted(hash, "pencil", &bytes, 4096);
@@ -225,7 +225,7 @@ fn an_unknown_user_looks_like_a_wrong_password() {
             let next = scram(&mut login(), shown, "wrong", "n,,", name);
             assert_eq!(said(&next), "not-authorized");
         }
-        // Not even a name that no account can have differs.
+        // Even an invalid username is indistinguishable.
         let next = scram(&mut login(), nobody(hash, "a b"), "wrong", "n,,", "a b");
         assert_eq!(said(&next), "not-authorized");
     }
@@ -244,7 +244,7 @@ fn an_unknown_user_looks_like_a_wrong_password() {
     }
 }
 
-/// Whatever the storage says of it, a name that no account can have does not log in.
+/// An invalid username never authenticates, whatever the storage reports.
 #[test]
 fn an_impossible_name_is_nobody() {
     let mut login = login();
@@ -260,7 +260,8 @@ fn an_impossible_name_is_nobody() {
     assert_eq!(said(&next), "not-authorized");
 }
 
-/// ejabberd before 26.07: PLAIN proved one name, and the session was that of another.
+/// A bug in ejabberd before 26.07: PLAIN authenticated one user, but the session belonged to
+/// another.
 #[test]
 fn nobody_acts_for_somebody_else() {
     for authzid in [
@@ -303,7 +304,7 @@ fn a_locked_account_is_told_to_its_owner_alone() {
     assert_eq!(said(&next), "not-authorized");
 }
 
-/// The answer to a last message that was changed before the client made its proof, or after it.
+/// The response to a final message that was tampered with before the proof was computed, or after.
 fn changed(before: impl Fn(&str) -> String, after: impl Fn(&str) -> String) -> Next {
     let (hash, bare) = (ScramHash::Sha256, "n=ann,r=abc");
     let mut login = login();
@@ -323,8 +324,8 @@ fn header_and_nonce_have_to_be_repeated() {
         changed(|last| format!("{last},x=ignored"), same),
         Next::Locked(_)
     ));
-    // `n` said that the client cannot bind channels, `y` that it thinks that we cannot: somebody is
-    // between us.
+    // The first message had the flag `n` and the final one has `y`, which indicates a man in the
+    // middle.
     let other_header = |last: &str| last.replace("c=biws", "c=eSws");
     let other_nonce = |last: &str| last.replace("r=abc", "r=abd");
     let own_nonce_alone = |last: &str| last.split("r=").next().unwrap().to_owned() + "r=abc";
@@ -461,6 +462,6 @@ fn a_login_can_be_stopped_and_begun_again() {
         "ann",
     );
     assert!(matches!(next, Next::Locked(_)));
-    // What was not asked for changes nothing.
+    // An unrequested lookup result does not authenticate the client.
     assert_eq!(said(&login.password(true)), "temporary-auth-failure");
 }

@@ -1,5 +1,5 @@
-//! Logins with a token instead of a password (XEP-0484). The client signs its connection with the
-//! token, so one message is enough (draft-schmaus-kitten-sasl-ht).
+//! FAST token authentication (XEP-0484). The client sends an HMAC of its channel binding data,
+//! keyed with the token, so a single message suffices (draft-schmaus-kitten-sasl-ht).
 
 use subtle::ConstantTimeEq;
 
@@ -9,32 +9,32 @@ use crate::base::secrets::{ScramHash, Secret};
 use crate::state::devices::{Shown, Signed, Token};
 use crate::xmpp::login::BindingType;
 
-/// The mechanisms, the best one first.
+/// The token mechanisms, strongest first.
 const MECHANISMS: [(Signed, &str); 3] = [
     (Signed::Exporter, "HT-SHA-256-EXPR"),
     (Signed::ServerEndPoint, "HT-SHA-256-ENDP"),
     (Signed::Nothing, "HT-SHA-256-NONE"),
 ];
 
-/// What the mechanism of this name signs.
+/// The channel binding of the mechanism with this name.
 pub(super) fn mechanism(name: &str) -> Option<Signed> {
     let mut all = MECHANISMS.into_iter();
     all.find_map(|(signed, own)| (own == name).then_some(signed))
 }
 
 impl Offer {
-    /// Whether a client of this connection can log in with such a token.
+    /// Whether tokens with this channel binding can be used on this connection.
     pub(super) fn takes(&self, signed: Signed) -> bool {
         self.has_tokens && self.signed(signed).is_some()
     }
 
-    /// The names of the mechanisms for tokens.
+    /// The names of the available token mechanisms.
     pub(super) fn token_mechanisms(&self) -> impl Iterator<Item = &'static str> {
         let known = MECHANISMS.iter().filter(|(signed, _)| self.takes(*signed));
         known.map(|(_, name)| *name)
     }
 
-    /// What a client of this connection signs; `None` if it cannot.
+    /// This connection's data for the channel binding, or `None` if it is unavailable.
     fn signed(&self, signed: Signed) -> Option<&[u8]> {
         let kind = match signed {
             Signed::Exporter => BindingType::Exporter,
@@ -46,7 +46,7 @@ impl Offer {
     }
 }
 
-/// What a client has made with its token.
+/// The client's proof that it holds a token.
 #[derive(Debug)]
 pub(super) struct Proof {
     signed: Signed,
@@ -55,7 +55,7 @@ pub(super) struct Proof {
 }
 
 impl Proof {
-    /// If it was made with this token: what proves to the client that this is its server.
+    /// If the proof was made with this token, returns the server's proof for the client.
     fn answer(&self, token: &Secret) -> Option<Vec<u8>> {
         let sign = |who: &[u8]| {
             let text = [who, &self.channel].concat();
@@ -67,7 +67,7 @@ impl Proof {
 }
 
 impl Login {
-    /// Reads a message of such a mechanism; `None` if it is another one.
+    /// Handles the initial response of a token mechanism. `None` for any other mechanism.
     pub(super) fn token(
         &mut self,
         name: &str,
@@ -102,7 +102,7 @@ impl Login {
         Ok(Next::Tokens { name, device })
     }
 
-    /// Takes the tokens of the device, with their texts.
+    /// Supplies the device's tokens, with their secrets.
     pub fn tokens(&mut self, tokens: &[(Token, Secret)], now: Timestamp) -> Next {
         let Step::Token(proof, account) = std::mem::take(&mut self.step) else {
             return self.unavailable();
@@ -120,7 +120,8 @@ impl Login {
         tokens: &[(Token, Secret)],
         now: Timestamp,
     ) -> Result<Next, SaslFailure> {
-        // A client cannot know that its token was ended, so that is no wrong guess.
+        // A client cannot know that its token was revoked, so this does not count as a failed
+        // guess.
         if tokens.is_empty() {
             return Err(SaslFailure::CredentialsExpired);
         }

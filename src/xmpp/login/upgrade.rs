@@ -1,5 +1,5 @@
-//! Better keys for an account that has weak ones alone (XEP-0480): its client makes them of the
-//! password in the same login, and the server never sees it.
+//! SCRAM hash upgrade (XEP-0480) for accounts that only have SHA-1 credentials. The client derives
+//! the new credentials from the password during the login, so the server never sees the password.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -10,29 +10,29 @@ use crate::base::secrets::{Credential, ScramHash};
 use crate::xmpp::ns;
 use crate::xmpp::stream::Element;
 
-/// The name of the task.
+/// The name of the SASL2 task.
 pub(super) const TASK: &str = "UPGR-SCRAM-SHA-256";
-/// The length of a salted password.
+/// The length of a salted password, in bytes.
 const SALTED: usize = 32;
 
-/// A user who has logged in with weak keys.
+/// A user who has authenticated with a weak hash.
 #[derive(Debug)]
 pub(super) struct Weak {
     user: Localpart,
     keys: Credential,
 }
 
-/// New keys of a user.
+/// A user's upgraded SCRAM credentials.
 #[derive(Debug)]
 pub struct Upgrade {
     pub user: Localpart,
-    /// Those that he has logged in with.
+    /// The credential that the user authenticated with.
     pub weak: Credential,
     pub better: Credential,
 }
 
 impl Login {
-    /// Asks a client that has proven who it is. `data` is the last word of its mechanism.
+    /// Offers the upgrade task to an authenticated client. `data` is the mechanism's final data.
     pub(super) fn ask_for_keys(&mut self, user: Localpart, data: &[u8], keys: Credential) -> Next {
         let task = Element::new("task", ns::SASL2).with_text(TASK);
         let tasks = Element::new("tasks", ns::SASL2).with_child(task);
@@ -48,7 +48,7 @@ impl Login {
         Ok(Next::Salt)
     }
 
-    /// Takes a random salt, and how many rounds new keys have.
+    /// Supplies a random salt and the iteration count for the new credentials.
     pub fn salt(&mut self, salt: [u8; 16], iterations: u32) -> Next {
         let Step::Salt(weak) = std::mem::take(&mut self.step) else {
             return self.unavailable();
@@ -81,7 +81,7 @@ impl Login {
         })))
     }
 
-    /// The account has its keys, or keeps the weak ones for now.
+    /// Completes the login, whether or not the new credentials could be stored.
     pub fn upgraded(&mut self) -> Next {
         match std::mem::take(&mut self.step) {
             Step::Upgraded(user) => Next::Done(user, sasl::with_data("success", &[])),

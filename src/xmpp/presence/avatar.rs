@@ -1,5 +1,5 @@
-//! The hash of a user's picture in presence (XEP-0153). The server adds it (XEP-0398 §4), so that
-//! clients need not fetch their own picture to know it.
+//! The avatar hash in presence (XEP-0153). The server adds it (XEP-0398 §4), so that clients need
+//! not download their own avatar to compute it.
 
 use super::write;
 use crate::actions::pubsub::shows_avatar;
@@ -10,7 +10,7 @@ use crate::xmpp::server::Server;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::Element;
 
-/// Adds the hash of a picture. A client that does not want to show one says so by an empty photo.
+/// Adds the avatar hash, unless the client opts out with an empty `<photo/>`.
 pub fn add_avatar(presence: &mut Element, hash: &str) {
     let x = presence.child("x", ns::VCARD_UPDATE);
     let photo = x.and_then(|x| x.child("photo", ns::VCARD_UPDATE));
@@ -23,7 +23,7 @@ pub fn add_avatar(presence: &mut Element, hash: &str) {
 }
 
 impl Session {
-    /// Presence for a room or somebody else, with the hash if the picture can be seen there.
+    /// Directed or MUC presence, with the avatar hash if the recipient may see the avatar.
     pub fn with_avatar(&self, presence: &Element, to: &BareJid) -> Element {
         let (state, domain) = (self.service().local(), self.service().domain());
         let mut presence = presence.clone();
@@ -38,7 +38,7 @@ impl Session {
 }
 
 impl Server {
-    /// Shows the clients of a user anew to all who see them, with his new picture.
+    /// Rebroadcasts the presence of a user's sessions with the new avatar hash.
     pub fn tell_avatar(&self, state: &State, user: &Localpart) {
         let sessions = state.sessions.of(user);
         for session in sessions.filter(|session| session.presence.available) {

@@ -1,7 +1,7 @@
-//! What clients are told about the presence of others (RFC 6121 §4).
+//! Presence broadcast to subscribers (RFC 6121 §4).
 //!
-//! Every node knows all sessions and rosters. So each tells its own clients, and no presence goes
-//! from node to node.
+//! Every node has all sessions and rosters, so each one notifies its own clients, and broadcast
+//! presence is never sent between nodes.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -22,7 +22,7 @@ use crate::xmpp::server::Server;
 use crate::xmpp::stream::Element;
 
 impl Server {
-    /// The clients of a user that are connected here.
+    /// A user's clients on this node.
     pub fn clients_of<'s>(
         &'s self,
         state: &'s State,
@@ -32,8 +32,8 @@ impl Server {
         sessions.filter_map(|session| Some((session, self.client_here(session)?)))
     }
 
-    /// Tells everybody here who may see a client about its presence, its user and itself included
-    /// (§4.4.2, §4.5.2).
+    /// Broadcasts a session's presence to the local clients that may see it, including itself and
+    /// its user's other sessions (§4.4.2, §4.5.2).
     pub fn tell_presence(&self, state: &State, about: &Session, presence: Element) {
         let outgoing = Outgoing::from(presence);
         for (session, client) in self.audience(state, &about.jid.bare) {
@@ -44,7 +44,7 @@ impl Server {
         }
     }
 
-    /// Tells those to whom a client has shown itself that it has gone (§4.6.3).
+    /// Sends unavailable presence to the recipients of a session's directed presence (§4.6.3).
     pub fn hide(&self, sender: &Jid, unavailable: &Element) {
         let recipients = self.directed.take(sender).into_iter();
         for client in recipients.filter_map(|stream| self.clients.get(stream)) {
@@ -52,8 +52,8 @@ impl Server {
         }
     }
 
-    /// All clients here that might see a user. If that could be more than there are, it is all
-    /// clients.
+    /// The local clients that might see a user. If the user has more watchers than this node has
+    /// clients, returns all clients.
     pub(super) fn audience<'s>(
         &'s self,
         state: &'s State,
@@ -79,7 +79,8 @@ impl Server {
         })
     }
 
-    /// Tells a contact whether it sees the owner of a roster, if that has changed (§3.1.5, §3.2.3).
+    /// Updates the presence that a contact sees of the roster's owner, if the subscription has
+    /// changed (§3.1.5, §3.2.3).
     pub fn tell_contact(
         &self,
         state: &State,
@@ -96,14 +97,15 @@ impl Server {
         }
     }
 
-    /// Shows a user to the clients of another one here, after it has changed whether these may see
-    /// him.
+    /// Sends a user's presence to the watcher's local clients, after the watcher's permission to
+    /// see it has changed.
     pub fn show(&self, state: &State, watcher: &BareJid, user: &BareJid) {
         let clients = self.clients_of(state, watcher);
         for (session, client) in clients.filter(|(session, _)| session.presence.available) {
             let mut seen = appearance(state, &self.service, &session.jid, user);
             if seen.is_empty() && !is_blocked(state, watcher, user) {
-                // The last session may just have ended, and nobody else tells this client.
+                // The user's last session may just have ended, and this client would not be
+                // notified otherwise.
                 seen.push(unavailable(&user.clone().into()));
             }
             for presence in seen {
@@ -114,7 +116,7 @@ impl Server {
         }
     }
 
-    /// Hands a stanza about a subscription to its recipient (§3.1.3, §3.1.6).
+    /// Delivers a subscription stanza to its recipient (§3.1.3, §3.1.6).
     pub fn tell_subscription(
         &self,
         state: &State,
@@ -137,8 +139,8 @@ impl Server {
     }
 }
 
-/// How a client sees the sessions of a user from now on. Those that it is not subscribed to are
-/// unavailable. Those that a privacy list hides are left out.
+/// The presence of a user's sessions as a client should see it. Sessions that it is not subscribed
+/// to are unavailable, and those that a privacy list hides are omitted.
 pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJid) -> Vec<Element> {
     let Some(watcher) = state.sessions.get(watcher) else {
         return Vec::new();
@@ -152,8 +154,8 @@ pub fn appearance(state: &State, service: &Service, watcher: &Jid, user: &BareJi
     seen.collect()
 }
 
-/// What a client gets when it becomes available: who wants to see its user, and how its contacts
-/// are (§3.1.3, §4.2.2).
+/// What a client receives after its initial presence: pending subscription requests, and the
+/// presence of its contacts (§3.1.3, §4.2.2).
 pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Outgoing> + use<> {
     let state = service.local();
     let name = client.node().unwrap_or_default();
@@ -185,7 +187,7 @@ pub fn greeting(service: &Arc<Service>, client: &Jid) -> impl Iterator<Item = Ou
     requests.into_iter().chain(presences)
 }
 
-/// The sessions of a user, who may be of another server and has none then.
+/// The sessions of a user. Empty for a user of another domain.
 fn sessions_of<'s>(
     state: &'s State,
     service: &Service,

@@ -1,6 +1,6 @@
-//! What clients are told when shared groups change: their contacts, and how these are.
+//! Roster pushes and presence updates after a shared group changes.
 //!
-//! That can be a lot for each of thousands of clients. So it is found out and written while the client
+//! There can be many for each of thousands of clients, so they are computed lazily, as each client
 //! reads.
 
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::xmpp::server::Server;
 use crate::xmpp::stream::Element;
 
 impl Server {
-    /// Tells everybody here whom they see and who sees them after a group has changed.
+    /// Notifies the local clients whose rosters or presence subscriptions a group change affects.
     pub fn tell_regrouping(&self, state: &State, regrouping: &Arc<Regrouping>, id: PushId) {
         for (session, client) in self.all_clients(state) {
             let Some(reach) = regrouping.reach(&session.jid.bare) else {
@@ -53,7 +53,7 @@ impl Server {
     }
 }
 
-/// A client that is told what a change means for it.
+/// Computes the effects of a group change for one client.
 #[derive(Clone)]
 struct Told {
     service: Arc<Service>,
@@ -73,7 +73,7 @@ impl Told {
         self.regrouping.difference(&self.jid.bare, viewer)
     }
 
-    /// What is new about one other person, as it is now.
+    /// The roster push and presence updates for one other user, based on the current state.
     fn news(&self, other: &BareJid, id: String) -> Vec<Element> {
         let (state, own) = (self.service.local(), &self.jid.bare);
         let difference = self.difference(other);

@@ -1,6 +1,7 @@
-//! How available clients are, and who may know that (RFC 6121 §3, §4).
+//! Presence and presence subscriptions (RFC 6121 §3, §4).
 //!
-//! The state keeps the presence of every client. The API shows it too.
+//! The presence of every session is part of the replicated state, and is also exposed by the REST
+//! API.
 
 mod avatar;
 mod contacts;
@@ -28,7 +29,7 @@ use avatar::add_avatar;
 pub use privacy::Transition;
 pub use stanza::{unavailable, write};
 
-/// Takes in a presence stanza; what the client is answered, if anything.
+/// Handles a presence stanza. Returns the response to the client, if any.
 pub async fn answer(session: &Session, stanza: &Element) -> Option<Element> {
     let taken = match stanza.attr("to").map(Jid::parse) {
         None => set(session, stanza).await,
@@ -42,7 +43,7 @@ pub async fn answer(session: &Session, stanza: &Element) -> Option<Element> {
     taken.err().and_then(|error| error.answer(stanza))
 }
 
-/// The client says how available it is.
+/// Handles broadcast presence, which has no `to`.
 async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let Some(presence) = stanza::read(stanza)? else {
         return Ok(());
@@ -70,7 +71,7 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     Ok(())
 }
 
-/// The client sends presence to somebody.
+/// Handles presence that is addressed to another entity.
 async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), StanzaError> {
     let kind = stanza.attr("type");
     if let Some(kind) = kind.and_then(subscriptions::stanza) {
@@ -85,8 +86,8 @@ async fn send(session: &Session, to: Jid, stanza: &Element) -> Result<(), Stanza
     }
 }
 
-/// Shows the client to somebody, contact or not, or hides it again (§4.6). Nobody learns whether
-/// there is such a user (§8.5).
+/// Sends available or unavailable directed presence (§4.6). The sender cannot tell whether the
+/// recipient exists (§8.5).
 fn show(
     session: &Session,
     to: &Jid,
@@ -96,7 +97,7 @@ fn show(
     let service = session.service();
     if to.domain() != service.domain().as_str() {
         if pubsub::is_service(session, to) {
-            return Ok(()); // it knows
+            return Ok(()); // the PubSub service already knows all presence
         }
         return Err(StanzaCondition::RemoteServerNotFound.into());
     }
@@ -131,8 +132,8 @@ fn show(
     Ok(())
 }
 
-/// Tells a client how somebody is (§4.3.2). Whoever may not know that cannot tell whether there is
-/// such a user.
+/// Responds to a presence probe (§4.3.2). An unauthorized client cannot tell whether the user
+/// exists.
 fn probe(session: &Session, to: &Jid) -> Result<(), StanzaError> {
     let (service, own) = (session.service(), &session.jid);
     if to.domain() != service.domain().as_str() {

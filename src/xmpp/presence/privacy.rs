@@ -1,5 +1,5 @@
-//! Presence updates that follow when a privacy list starts or stops hiding somebody (XEP-0016 §2.10,
-//! §2.11, XEP-0191 §3.3).
+//! Presence updates when a privacy list starts or stops blocking a user (XEP-0016 §2.10, §2.11,
+//! XEP-0191 §3.3).
 //!
 //! A list can change its verdict because it was edited, because another list applies, or because the
 //! roster or a shared group has changed. All cases are handled by comparing two states.

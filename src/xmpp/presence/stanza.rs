@@ -1,4 +1,4 @@
-//! Presence stanzas (RFC 6121 §4.7), and what the state keeps of them.
+//! Converts between presence stanzas (RFC 6121 §4.7) and the presence stored in the state.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::state::sessions::{Presence, Session, Show};
 use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, Limits, StanzaCondition};
 
-/// What the stanza says about the client itself; `None` if it says nothing about that.
+/// Parses the client's own presence. `None` for an error stanza.
 pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
     let text = |name| stanza.child(name, ns::CLIENT).map(Element::text);
     let is_available = match stanza.attr("type") {
@@ -27,7 +27,8 @@ pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
     };
     let is_status = |child: &&Element| child.is("status", ns::CLIENT);
     let statuses: Vec<_> = stanza.children().filter(is_status).collect();
-    // The API shows one text. Several, or the language of one, are kept as they are.
+    // The API exposes one status. Several statuses, or one with a language, are also stored
+    // verbatim.
     let is_plain = statuses.len() < 2 && statuses.iter().all(|one| one.lang().is_none());
     let is_kept = |child: &&Element| !is_known(child) || is_status(child) && !is_plain;
     Ok(Some(Presence {
@@ -41,8 +42,8 @@ pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {
     }))
 }
 
-/// The presence of a session as others see it, with everything that the client said, and the hash of
-/// the user's picture.
+/// A session's presence as others see it: everything that the client sent, and the user's avatar
+/// hash.
 pub fn write(state: &State, session: &Session) -> Element {
     let mut presence = as_said(session);
     let avatar = state.vcards.photo(session.jid.node().unwrap_or_default());
@@ -91,25 +92,25 @@ fn name(show: Show) -> Option<&'static str> {
     }
 }
 
-/// Whether the state takes the element apart.
+/// Whether the element is parsed into a field of the stored presence.
 fn is_known(child: &Element) -> bool {
     child.namespace() == ns::CLIENT && matches!(child.name(), "show" | "status" | "priority")
 }
 
-/// Elements as the state keeps them, such as capabilities.
+/// Serializes child elements for storage, such as entity capabilities.
 pub fn content<'e>(elements: impl Iterator<Item = &'e Element>) -> Option<Arc<str>> {
     let text: String = elements.map(ToString::to_string).collect();
     (!text.is_empty()).then(|| text.into())
 }
 
-/// The elements that [`content`] wrote.
+/// Parses the elements that [`content`] serialized.
 pub fn read_content(text: &str) -> Vec<Element> {
     let whole = format!("<presence xmlns='jabber:client'>{text}</presence>");
     let parsed = Element::parse(whole.as_bytes(), &Limits::AFTER_LOGIN);
     parsed.map_or_else(|_| Vec::new(), |whole| whole.children().cloned().collect())
 }
 
-/// COMPAT(openfire): a text that the RFC does not know counts as none.
+/// COMPAT(openfire): a value that the RFC does not define is treated as absent.
 fn show(text: &str) -> Show {
     match text.trim() {
         "away" => Show::Away,

@@ -1,5 +1,4 @@
-//! Presence stanzas by which users agree who sees whom (RFC 6121 §3). The rosters decide what
-//! becomes of them.
+//! Presence subscription stanzas (RFC 6121 §3). The roster state determines their effect.
 
 use std::sync::Arc;
 
@@ -11,7 +10,7 @@ use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 use crate::xmpp::{blocking, ns};
 
-/// The stanza that a type of presence stands for, if it is about subscriptions.
+/// The subscription stanza for a presence `type`, if it is one.
 pub fn stanza(kind: &str) -> Option<SubscriptionStanza> {
     Some(match kind {
         "subscribe" => SubscriptionStanza::Subscribe,
@@ -31,7 +30,7 @@ fn name(stanza: SubscriptionStanza) -> &'static str {
     }
 }
 
-/// As the clients of the recipient get it. It is between users, not between two of their clients.
+/// The stanza as the recipient's clients receive it. Subscriptions are between bare JIDs.
 pub fn write(
     from: &BareJid,
     to: &BareJid,
@@ -46,7 +45,7 @@ pub fn write(
     Outgoing::new(Arc::new(StanzaText::addressed(&presence)))
 }
 
-/// Takes in such a stanza from a client.
+/// Handles a subscription stanza from a client.
 pub async fn send(
     session: &Session,
     to: Jid,
@@ -55,7 +54,7 @@ pub async fn send(
 ) -> Result<(), StanzaError> {
     let (service, own) = (session.service(), &session.jid.bare);
     if to.bare == *own {
-        return Ok(()); // everybody sees himself
+        return Ok(()); // users always see their own presence
     }
     let is_request = kind == SubscriptionStanza::Subscribe;
     if is_request && to.domain() != service.domain().as_str() {

@@ -1,4 +1,4 @@
-//! Bookmarks as older clients see them: one list (XEP-0048), in private storage or in an item.
+//! Legacy bookmarks (XEP-0048): a single list, in private storage or in a PEP item.
 
 use std::sync::atomic::Ordering;
 
@@ -14,7 +14,7 @@ use crate::xmpp::stream::{Element, Limits, StanzaCondition, StanzaError};
 /// The id of the only item.
 const CURRENT: &str = "current";
 
-/// The only item, as it is read or told.
+/// The `<items/>` with the only item, for a result or a notification.
 pub fn items(namespace: &'static str, list: Element) -> Element {
     let item = Element::new("item", namespace).with_attr("id", CURRENT);
     Element::new("items", namespace)
@@ -23,7 +23,8 @@ pub fn items(namespace: &'static str, list: Element) -> Element {
 }
 
 impl Session {
-    /// The list as it is. From now on the client can remove what is in it.
+    /// The current list. Records that the client has seen it, which allows the client to remove its
+    /// entries.
     pub async fn bookmark_list(&self, state: &State) -> Result<Element, StanzaError> {
         let list = self.service().bookmark_list(state, &self.user).await?;
         let seen = &self.client.seen_bookmarks;
@@ -43,7 +44,7 @@ impl Session {
     }
 }
 
-/// The list as a node of the account that looks like any other.
+/// Presents the list as an ordinary PEP node.
 impl NodeRequest<'_> {
     pub fn is_about_list(&self) -> bool {
         self.host != Host::Service && self.wanted.attr("node") == Some(ns::BOOKMARK_LIST)
@@ -64,7 +65,8 @@ impl NodeRequest<'_> {
     }
 
     async fn publish_list(&self) -> Answer {
-        // Who wants others to see the list must not believe that they do. All else is as it is.
+        // The list is always private, so fail if the client wants to share it. Other publish
+        // options are ignored.
         let is_shown = |setting: &Setting| match setting {
             Setting::Access(model) => *model != AccessModel::Whitelist,
             _ => false,

@@ -1,5 +1,5 @@
-//! What clients want to hear of, as their capabilities say (XEP-0115): a feature `name+notify` for
-//! each name of a node.
+//! PEP interest from entity capabilities (XEP-0115): a client advertises `name+notify` for each
+//! node that it wants notifications from.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,15 +18,17 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::Element;
 
-/// How the id of a question begins. The rest says what it is about.
+/// The id prefix of a capabilities query. The rest of the id is the hash algorithm and the
+/// verification string.
 const QUESTION: &str = "caps-";
-/// How many names one client can have,
+/// The maximum number of node names per client.
 const NAMES_MAX: usize = 100;
-/// and how long they are, in bytes.
+/// The maximum length of such a name, in bytes.
 const NAME_MAX: usize = 255;
 
 impl Session {
-    /// Takes in the capabilities of the client from its presence. If they are new, it is asked.
+    /// Handles the capabilities in the client's presence, and queries the client if they are
+    /// unknown.
     pub fn announce(&self, presence: &Element) {
         let Some(caps) = presence.child("c", ns::CAPS) else {
             return;
@@ -53,7 +55,7 @@ impl Session {
         }
     }
 
-    /// Takes in the answer to that.
+    /// Handles the result of a capabilities query.
     pub fn learn(&self, answer: &Element) {
         let id = answer.attr("id").and_then(|id| id.strip_prefix(QUESTION));
         let (Some(said), Some(info)) = (id, answer.child("query", ns::DISCO_INFO)) else {
@@ -68,7 +70,7 @@ impl Session {
         }
     }
 
-    /// Sends the client what it gets because it is interested from now on.
+    /// Sends the items that are due for the nodes in which the client has become interested.
     fn catch_up(&self, gained: Gained) {
         if gained.names.is_empty() {
             return;
@@ -82,8 +84,8 @@ impl Session {
     }
 }
 
-/// The names of nodes in what a digest is made of. They come from there, so whoever has the right
-/// digest has the right names, however the rest was written.
+/// The `+notify` node names in a hash input. Taking them from the hashed text means that a matching
+/// hash always implies the same names, however the XML was structured.
 fn wanted(digested: &str) -> Names {
     let parts = digested.split('<');
     let names = parts.filter_map(|part| part.strip_suffix("+notify"));
@@ -92,7 +94,7 @@ fn wanted(digested: &str) -> Names {
     names.into_iter().map(Arc::from).collect()
 }
 
-/// Whether the client has named its capabilities by their digest.
+/// Whether the advertised verification string matches the hash input.
 fn is_proven(said: &str, text: &str) -> bool {
     let (hash, version) = said.split_once(' ').unwrap_or_default();
     let digest = match hash {
@@ -119,7 +121,7 @@ mod tests {
             wanted(&text).iter().map(|name| &**name).collect::<Vec<_>>(),
             ["urn:a", "urn:b"]
         );
-        // The same text in other parts has the same names.
+        // The same hash input, split into different features, yields the same names.
         let joined = info(client(), &[ns::CAPS, "urn:a+notify<urn:b+notify"]);
         assert_eq!(wanted(&digested(&joined)), wanted(&text));
         let other = info(client(), &[ns::CAPS, "urn:a+notify"]);

@@ -1,4 +1,4 @@
-//! How owners make, configure and end nodes (XEP-0060 §8.1 to §8.5).
+//! Creating, configuring, purging and deleting nodes (XEP-0060 §8.1 to §8.5).
 
 use super::settings::{form, settings};
 use super::{NAME_MAX, NodeRequest, new_name};
@@ -73,7 +73,7 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    /// Deletes a node, or all items in it.
+    /// Deletes a node, or purges its items.
     pub async fn end(&self) -> Answer {
         let address = self.address()?;
         self.check_known(&address)?;

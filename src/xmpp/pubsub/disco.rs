@@ -1,4 +1,4 @@
-//! What clients can find out about nodes (XEP-0060 §5).
+//! Service discovery of PubSub nodes (XEP-0060 §5).
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ macro_rules! features {
     ($($name:literal)*) => { &[$(concat!("http://jabber.org/protocol/pubsub#", $name)),*] };
 }
 
-/// What can be done with all nodes.
+/// The features of all PubSub hosts.
 pub const FEATURES: &[&str] = features![
     "access-authorize" "access-open" "access-presence" "access-roster" "access-whitelist"
     "config-node" "config-node-max" "create-and-configure" "create-nodes" "delete-items"
@@ -27,15 +27,15 @@ pub const FEATURES: &[&str] = features![
     "retrieve-affiliations" "retrieve-default" "retrieve-items" "retrieve-subscriptions" "rsm"
     "subscribe" "subscription-notifications"
 ];
-/// What can be done with those of accounts alone.
+/// The additional features of PEP.
 pub const OF_ACCOUNTS: &[&str] = features![
     "auto-create" "auto-subscribe" "filtered-notifications" "presence-subscribe" "pubsub-on-a-jid"
 ];
 
-/// The most nodes or items in one answer.
+/// The maximum number of nodes or items in one response.
 const LISTED_MAX: usize = 1000;
 
-/// The node, if the client may know that it is there.
+/// The node, if its existence is visible to the client.
 fn known<'s>(
     session: &Session,
     state: &'s State,
@@ -59,7 +59,7 @@ pub fn node_info(
         .with_child(facts(node)))
 }
 
-/// The nodes of a host, in pages if the client wants that (XEP-0059), or the items of one node.
+/// The nodes of a host, paginated on request (XEP-0059), or the items of one node.
 pub fn items(
     session: &Session,
     state: &State,

@@ -1,15 +1,15 @@
-//! The errors that XEP-0060 gives to what cannot be done with a node.
+//! Maps PubSub failures to the stanza errors of XEP-0060.
 
 use crate::state::pubsub::Fault;
 use crate::xmpp::ns;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaErrorType};
 
-/// An error with a condition of publish-subscribe.
+/// An error with a PubSub-specific condition.
 pub fn error(condition: StanzaCondition, detail: &'static str) -> StanzaError {
     StanzaError::new(condition).with_detail(Element::new(detail, ns::PUBSUB_ERRORS))
 }
 
-/// Something that nobody can do here.
+/// The error for an unsupported PubSub feature.
 pub fn unsupported(feature: &'static str) -> StanzaError {
     let detail = Element::new("unsupported", ns::PUBSUB_ERRORS).with_attr("feature", feature);
     StanzaError::new(StanzaCondition::FeatureNotImplemented).with_detail(detail)

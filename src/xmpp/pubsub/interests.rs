@@ -1,8 +1,8 @@
-//! Which clients of this node want to hear of which nodes (XEP-0163 §4, XEP-0060 §9.2).
+//! Tracks which local clients want notifications from which PEP nodes (XEP-0163 §4, XEP-0060 §9.2).
 //!
-//! A client is listed while it is available. Only the task that follows the log adds and removes
-//! clients, and notes of which payloads they were told. So none is told of anything twice, and none
-//! misses anything, however late it says what it wants.
+//! A client is registered while it is available. Only the dispatcher adds and removes clients and
+//! records which payloads have been dispatched. So a client receives each item exactly once,
+//! however late it announces its interest.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,13 +13,13 @@ use crate::base::jid::BareJid;
 use crate::state::pubsub::Item;
 use crate::xmpp::clients::Client;
 
-/// How many kinds of clients are remembered.
+/// The maximum number of cached capability sets.
 const KNOWN_MAX: usize = 1000;
 
-/// Names of nodes, sorted.
+/// Node names, sorted.
 pub type Names = Arc<[Arc<str>]>;
 
-/// What a client has said of what it wants, for another node.
+/// A client's announced interest, as it is handed over to another cluster node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interest {
     said: Option<Arc<str>>,
@@ -29,21 +29,21 @@ pub struct Interest {
 #[derive(Debug)]
 pub struct Listener {
     pub client: Arc<Client>,
-    /// The capabilities that the client has named last.
+    /// The capabilities that the client advertised last.
     said: Option<Arc<str>>,
-    /// `None` if it has not said what it wants.
+    /// `None` until the client's interest is known.
     wants: Option<Names>,
-    /// The first payload since it is there, or has other capabilities.
+    /// The first payload number since the client became available or changed its capabilities.
     since: u64,
 }
 
 impl Listener {
-    /// Whether the client is to be told of a node of a contact.
+    /// Whether the client wants notifications from this node of a contact.
     pub fn wants(&self, node: &str) -> bool {
         self.wants.as_ref().is_some_and(|names| has(names, node))
     }
 
-    /// The same for a node of its own user. Whoever does not say what he wants gets everything.
+    /// The same for a node of its own user. A client whose interest is unknown gets all of those.
     pub fn wants_own(&self, node: &str) -> bool {
         self.wants.is_none() || self.wants(node)
     }
@@ -65,23 +65,24 @@ fn has(names: &Names, node: &str) -> bool {
     names.binary_search_by(|name| (**name).cmp(node)).is_ok()
 }
 
-/// What a client wants to hear of from now on. Of what was published before, it gets a part.
+/// Nodes in which a client has become interested, and which earlier items it is due.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Gained {
     pub names: Names,
-    /// The first payload that is news to the client.
+    /// The first payload number that the client may have missed.
     since: u64,
-    /// The first one of which it will be told.
+    /// The first payload number that is delivered live.
     until: u64,
-    /// Whether it was told of all nodes of its own user meanwhile.
+    /// Whether the client was notified of all its own user's nodes in the meantime.
     pub was_told: bool,
-    /// Whether another node has told it of everything before.
+    /// Whether the session was handed over, so that its old cluster node has already sent the
+    /// earlier items.
     is_back: bool,
 }
 
 impl Gained {
-    /// Those items of a node that the client gets now: what it has missed, or else the newest if the
-    /// node sends that.
+    /// The items of a node to send now: those that the client has missed, or else the last
+    /// published item if the node is configured to send it.
     pub fn items<'i>(
         &self,
         all: &'i [Arc<Item>],
@@ -98,22 +99,22 @@ impl Gained {
     }
 }
 
-/// What is known of a client that names its capabilities.
+/// The result of looking up a client's advertised capabilities.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Said {
-    /// Nothing new.
+    /// They have not changed.
     Before,
     New(Gained),
-    /// The client has to be asked what they mean.
+    /// They are not cached, so the client must be queried.
     Unknown,
 }
 
 #[derive(Debug, Default)]
 pub struct Table {
     by_user: HashMap<BareJid, Vec<Listener>>,
-    /// The first payload of which nobody here was told.
+    /// The first payload number that has not been dispatched.
     next: u64,
-    /// What all clients want that have the same capabilities.
+    /// The interest for each verified capability set.
     known: HashMap<Arc<str>, Names>,
 }
 
@@ -122,7 +123,7 @@ impl Table {
         self.next
     }
 
-    /// Everybody was told of the payloads before this one.
+    /// Records that all payloads before this one have been dispatched.
     pub fn set_next(&mut self, next: u64) {
         self.next = self.next.max(next);
     }
@@ -148,7 +149,7 @@ impl Table {
         }
     }
 
-    /// Removes a client that goes on at another node.
+    /// Removes a client whose session moves to another cluster node, and returns its interest.
     pub fn take(&mut self, user: &BareJid, stream: u64) -> Option<Interest> {
         let interest = self.find(user, stream).map(|one| Interest {
             said: one.said.take(),
@@ -158,11 +159,11 @@ impl Table {
         interest
     }
 
-    /// Goes on with what another node knew of a client. The result is what the client has missed since
-    /// it is listed here, if anything was published.
+    /// Restores a client's interest after a handover. Returns what the client has missed since it
+    /// was registered here, if anything was published.
     ///
     /// # Errors
-    /// It is not listed.
+    /// The client is not registered.
     pub fn restore(
         &mut self,
         user: &BareJid,
@@ -200,11 +201,11 @@ impl Table {
         own.find(|one| one.client.stream == stream)
     }
 
-    /// A client names its capabilities.
+    /// Handles the capabilities that a client advertises.
     pub fn hear(&mut self, user: &BareJid, stream: u64, said: &Arc<str>) -> Said {
         let (next, known) = (self.next, self.known.get(said).cloned());
         let Some(listener) = self.find(user, stream) else {
-            return Said::Before; // it has gone
+            return Said::Before; // no longer available
         };
         if listener.said.as_ref() == Some(said) {
             return Said::Before;
@@ -216,7 +217,8 @@ impl Table {
         known.map_or(Said::Unknown, |names| Said::New(listener.gain(names, next)))
     }
 
-    /// A client says what its capabilities mean. If that is proven, no other client is asked.
+    /// Handles a client's capabilities result. If its hash is verified, it is cached for other
+    /// clients.
     pub fn learn(
         &mut self,
         user: &BareJid,
@@ -236,7 +238,7 @@ impl Table {
         Some(gained)
     }
 
-    /// What a client wants to know of somebody whom it sees from now on.
+    /// A client's whole interest, for catching up on a contact that has just become visible.
     pub fn wishes(&self, user: &BareJid, stream: u64) -> Option<Gained> {
         let own = self.of(user).iter();
         let names = own.filter(|one| one.client.stream == stream);
@@ -255,7 +257,7 @@ impl Table {
 pub struct Interests(Mutex<Table>);
 
 impl Interests {
-    /// The table is whole at every step, so a thread that died with the lock has not broken it.
+    /// Ignores poisoning, because the table is consistent after every step.
     pub fn lock(&self) -> MutexGuard<'_, Table> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -272,7 +274,7 @@ mod tests {
         names.iter().map(|name| Arc::from(*name)).collect()
     }
 
-    /// What a client gets of a node with these payloads.
+    /// What a client receives from a node with these payloads.
     fn got(gained: &Gained, payloads: &[u64], was_told: bool) -> Vec<u64> {
         let item = |number: &u64| Item {
             id: number.to_string().into(),
@@ -297,17 +299,17 @@ mod tests {
         let mut table = Table::default();
         table.set_next(5);
         table.add(&ann, Arc::clone(&client));
-        table.set_next(8); // 5, 6 and 7 come before the client has said anything
+        table.set_next(8); // 5, 6 and 7 are published before the interest is known
         assert_eq!(table.hear(&ann, client.stream, &said), Said::Unknown);
         assert!(table.of(&ann)[0].wants_own("mood") && !table.of(&ann)[0].wants("mood"));
         let answer = (&*said, names(&["mood", "tune"]), true);
         let gained = table.learn(&ann, client.stream, answer).unwrap();
         assert!(table.of(&ann)[0].wants("mood") && !table.of(&ann)[0].wants_own("other"));
-        // Of contacts: what was missed, or the newest. Later ones are told when they come.
+        // From contacts: the missed items, or the last one. Later ones are delivered live.
         assert_eq!(got(&gained, &[3, 4], false), [4]);
         assert_eq!(got(&gained, &[4, 6, 7], false), [6, 7]);
         assert_eq!(got(&gained, &[4, 8], false), [0; 0]);
-        // Of the client's own user it was told all along.
+        // Notifications from the client's own user were sent all along.
         assert!(gained.was_told);
         assert_eq!(got(&gained, &[4, 6], true), [0; 0]);
         assert_eq!(got(&gained, &[4], true), [4]);

@@ -1,4 +1,4 @@
-//! Items: published, read and removed by clients (XEP-0060 §6.5, §7).
+//! Publishing, retrieving and retracting items (XEP-0060 §6.5, §7).
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::xmpp::pages::Wanted;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 use crate::xmpp::{ns, pages};
 
-/// An answer has no more payloads than this, in bytes, unless a single one is larger. The client can
-/// ask for the rest.
+/// The maximum total payload size of a response, in bytes, unless a single payload is larger. The
+/// client can page through the rest.
 const BYTES_MAX: u32 = 1 << 20;
-/// How many items can be removed at once.
+/// The maximum number of items in one retraction.
 const RETRACTED_MAX: usize = 100;
 
 impl NodeRequest<'_> {
@@ -38,7 +38,7 @@ impl NodeRequest<'_> {
         self.published(id)
     }
 
-    /// What the client publishes: one item, or none.
+    /// The item to publish, if there is one.
     pub fn new_item(&self) -> Result<Option<NewItem>, StanzaError> {
         let mut items = self.wanted.children();
         match (items.next(), items.next()) {
@@ -48,7 +48,7 @@ impl NodeRequest<'_> {
         }
     }
 
-    /// How the node has to be (§7.1.5).
+    /// The publish options, which are preconditions on the node's configuration (§7.1.5).
     pub fn conditions(&self) -> Result<Vec<Setting>, StanzaError> {
         let options = self.payload.child("publish-options", ns::PUBSUB);
         let form = options.and_then(Submitted::within);
@@ -97,7 +97,7 @@ impl NodeRequest<'_> {
         Ok(Some(pubsub.with_children(set)))
     }
 
-    /// The items that the client asks for, and what there are besides (XEP-0059).
+    /// The requested items, and the RSM element if the result is paged (XEP-0059).
     fn page(&self, node: &Node) -> Result<(Vec<Arc<Item>>, Option<Element>), StanzaError> {
         let named = self
             .wanted
@@ -141,7 +141,7 @@ impl NodeRequest<'_> {
     }
 }
 
-/// Leaves out what would make an answer too large.
+/// Truncates the items to the size limit of a response.
 fn bounded(items: impl DoubleEndedIterator<Item = Arc<Item>>, is_backward: bool) -> Vec<Arc<Item>> {
     let mut bytes = 0_u32;
     let fits = |item: &Arc<Item>| {
@@ -157,7 +157,7 @@ fn bounded(items: impl DoubleEndedIterator<Item = Arc<Item>>, is_backward: bool)
     page
 }
 
-/// An item as clients publish it.
+/// Parses an item that a client publishes.
 fn read(item: &Element) -> Result<NewItem, StanzaError> {
     let id = match item.attr("id").filter(|id| !id.is_empty()) {
         Some(id) if id.len() > NAME_MAX => return Err(StanzaCondition::NotAcceptable.into()),
@@ -178,7 +178,7 @@ fn read(item: &Element) -> Result<NewItem, StanzaError> {
     })
 }
 
-/// An item in an answer or a notification.
+/// An `<item/>` for a result or a notification.
 pub fn write(namespace: &'static str, node: &Node, item: &Item, payload: &str) -> Element {
     let publisher = item
         .publisher

@@ -1,8 +1,8 @@
-//! Publish-subscribe for clients (XEP-0060): each account has nodes (XEP-0163), and so has the
-//! service `pubsub.<domain>`.
+//! Publish-subscribe (XEP-0060), for PEP nodes on accounts (XEP-0163) and for the service
+//! `pubsub.<domain>`.
 //!
-//! The state decides what may be done. Every node of the cluster hears of it in the order of the
-//! log, and tells its own clients.
+//! The state machine authorizes changes. Every cluster node sees them in log order and notifies its
+//! own clients.
 
 mod bookmarks;
 mod capabilities;
@@ -36,17 +36,18 @@ pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
 pub use vcard4::answer_iq as answer_vcard4;
 
-/// The longest name of a node or an item, in bytes.
+/// The maximum length of a node name or item id, in bytes.
 const NAME_MAX: usize = 1023;
 
-/// Whether an address is that of the service.
+/// Whether a JID is that of the PubSub service.
 pub fn is_service(session: &Session, to: &Jid) -> bool {
     let own = session.service();
     let service = service(&own.local(), own.domain());
     service.is_some_and(|service| Jid::from(service) == *to)
 }
 
-/// Takes a message by which an owner decides who may subscribe. `None` if it is something else.
+/// Handles a message in which an owner approves or denies a subscription. `None` for any other
+/// message.
 pub async fn take(session: &Session, message: &Element) -> Option<Fate> {
     message.child("x", ns::DATA)?;
     let own = Jid::from(session.jid.bare.clone());
@@ -65,8 +66,8 @@ pub async fn take(session: &Session, message: &Element) -> Option<Fate> {
     Some(Fate::Done(answer))
 }
 
-/// The node, if the client may read it. Whoever may not see a node of an account cannot tell whether
-/// there is one.
+/// The node, if the client may read it. A PEP node that the client may not see appears not to
+/// exist.
 fn readable<'s>(
     session: &Session,
     state: &'s State,
@@ -95,17 +96,17 @@ fn check_readable(
     }
 }
 
-/// A request about the nodes of a host.
+/// A PubSub request to one host.
 pub struct NodeRequest<'r> {
     session: &'r Session,
     host: Host,
     state: Arc<State>,
-    /// All that is asked; the first element says what it is about.
+    /// The `<pubsub/>` element. Its first child selects the operation.
     payload: &'r Element,
     wanted: &'r Element,
 }
 
-/// Answers a request with the element `pubsub`.
+/// Handles an IQ with a `<pubsub/>` payload.
 pub async fn answer(session: &Session, host: Host, payload: &Element, is_set: bool) -> Answer {
     let wanted = payload.children().next();
     let wanted = wanted.ok_or(StanzaCondition::BadRequest)?;
@@ -166,14 +167,15 @@ impl Session {
 }
 
 impl NodeRequest<'_> {
-    /// Who wants something that owners may do. An administrator of the service needs no affiliation.
+    /// The actor of an owner operation. `None` for an administrator of the service, who needs no
+    /// affiliation.
     fn owner(&self) -> Option<Actor> {
         let is_service = self.host == Host::Service;
         let rules = is_service && is_administrator(&self.state, &self.session.jid.bare);
         (!rules).then(|| self.session.actor())
     }
 
-    /// The name of the node that the request is about.
+    /// The name of the requested node.
     fn name(&self) -> Result<&str, StanzaError> {
         let name = self.wanted.attr("node").filter(|name| !name.is_empty());
         let required = || errors::error(StanzaCondition::BadRequest, "nodeid-required");
@@ -193,8 +195,8 @@ impl NodeRequest<'_> {
         readable(self.session, &self.state, address)
     }
 
-    /// Refuses what is about a node of which the client may not know. Who may change something need
-    /// not be able to read.
+    /// Rejects a request for a node whose existence is hidden from the client. Write access does
+    /// not require read access.
     fn check_known(&self, address: &Address) -> Result<(), Fault> {
         match self.readable(address) {
             Err(Fault::NoNode) => Err(Fault::NoNode),
@@ -202,7 +204,7 @@ impl NodeRequest<'_> {
         }
     }
 
-    /// The node, if the client may know its settings and who is subscribed.
+    /// The node, if the client may see its configuration and subscribers.
     fn owned(&self, address: &Address) -> Result<&Arc<Node>, Fault> {
         self.check_known(address)?;
         let node = self.state.pubsub.get(address).ok_or(Fault::NoNode)?;
@@ -213,7 +215,7 @@ impl NodeRequest<'_> {
         is_owner.then_some(node).ok_or(Fault::NotPrivileged)
     }
 
-    /// The answer with one element.
+    /// A result that wraps this element in `<pubsub/>`.
     fn result(&self, element: Element) -> Answer {
         let namespace = match self.payload.namespace() {
             ns::PUBSUB_OWNER => ns::PUBSUB_OWNER,
@@ -223,7 +225,7 @@ impl NodeRequest<'_> {
     }
 }
 
-/// A name for something that its creator has not named.
+/// A generated name for an instant node, or an id for an item without one.
 fn new_name() -> Result<String, StanzaError> {
     let id = ids::random_uuid().map_err(|_| StanzaCondition::InternalServerError)?;
     Ok(id.to_string())

@@ -1,4 +1,4 @@
-//! Tells the clients of this node what happened to nodes, in the order of the log.
+//! Dispatches PubSub events to the local clients, in log order.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,18 +23,19 @@ use crate::xmpp::rosters::PushId;
 use crate::xmpp::server::Server;
 use crate::xmpp::stream::Element;
 
-/// Payloads up to this size are written once, and wait in memory for all who are told. Each client's
-/// connection reads larger ones when their turn comes.
+/// Payloads up to this size are serialized once and shared by all recipients' queues. Larger ones
+/// are loaded by each connection when they reach the front of its queue.
 const SHARED_MAX: u32 = 16 * 1024;
-/// How many nodes send a client their newest item because its user is subscribed.
+/// The maximum number of subscribed nodes that send their last item when a client becomes
+/// available.
 const NODES_MAX: usize = 1000;
 
-/// Those who are told of something, by their connection, and whether they see the presence of the
-/// account that it is about.
+/// The recipients of a notification by stream id, and whether each may see the presence of the
+/// node's account.
 type Audience = BTreeMap<u64, (Arc<Client>, bool)>;
 
 impl Server {
-    /// Tells what happened to a node. `later` is what happened after that.
+    /// Notifies clients of a change to a node. `later` holds the subsequent events of the batch.
     pub fn tell_node(&self, state: &State, notice: &Notice, id: PushId, later: &[(u64, Event)]) {
         let Notice {
             address,
@@ -128,8 +129,8 @@ impl Server {
         }
     }
 
-    /// Who is told: the clients of the account that want it, and those of its contacts; and whoever is
-    /// subscribed.
+    /// The recipients: the interested clients of the account and of its contacts, and the explicit
+    /// subscribers.
     fn audience_of(&self, state: &State, notice: &Notice) -> Audience {
         self.audience_with(state, notice, Listener::wants_own)
     }
@@ -187,7 +188,7 @@ impl Server {
         audience
     }
 
-    /// The clients of a subscriber that are connected here.
+    /// A subscriber's clients on this cluster node.
     fn clients_for(&self, table: &Table, state: &State, jid: &Jid) -> Vec<Arc<Client>> {
         if jid.resource.is_some() {
             let session = state.sessions.get(jid);
@@ -200,7 +201,8 @@ impl Server {
         clients.map(|one| Arc::clone(&one.client)).collect()
     }
 
-    /// Tells somebody what an owner has decided about him. A new subscriber gets the newest item.
+    /// Notifies a subscriber of an owner's decision on their subscription. A new subscriber
+    /// receives the last item.
     fn tell_subscriber(
         &self,
         state: &State,
@@ -237,7 +239,7 @@ impl Server {
         }
     }
 
-    /// Tells older clients of new bookmarks, once for all changes that come together.
+    /// Notifies legacy clients of changed bookmarks, once per batch of events.
     fn tell_bookmark_list(&self, address: &Address, owner: &BareJid, later: &[(u64, Event)]) {
         let is_it = |event: &Event| match event {
             Event::PubSub(other) => other.address == *address,
@@ -254,7 +256,7 @@ impl Server {
         }
     }
 
-    /// A client is no longer available.
+    /// Unregisters a client that has become unavailable.
     pub fn unlist_client(&self, session: &Session) {
         if session.node == self.service.parts.node {
             let mut table = self.interests.lock();
@@ -262,7 +264,8 @@ impl Server {
         }
     }
 
-    /// A client has become available.
+    /// Registers a client that has become available, and sends it the last items of its
+    /// subscriptions.
     pub fn list_client(&self, state: &State, session: &Session) {
         let Some(client) = self.client_here(session) else {
             return;
@@ -273,7 +276,7 @@ impl Server {
         let next = table.next();
         drop(table);
         let domain = self.service.domain();
-        // Contacts' nodes are told as soon as the client says what it wants.
+        // Items from contacts' nodes are sent once the client's interest is known.
         let is_far = |address: &Address| match address.host {
             Host::Service | Host::Room(_) => true,
             Host::Account(_) => {
@@ -299,7 +302,7 @@ impl Server {
         }
     }
 
-    /// Sends a client the newest items of those whom it sees from now on.
+    /// Sends a client the last items of contacts that have become visible to it.
     pub fn introduce(&self, client: &Client, own: &BareJid, contacts: People) {
         let gained = self.interests.lock().wishes(own, client.stream);
         if let Some(gained) = gained {
@@ -315,7 +318,7 @@ fn accepts_messages(state: &State, client: &Client, from: &Jid) -> bool {
     session.is_none_or(|(jid, _)| state.privacy_allows(jid, from, StanzaKind::Message))
 }
 
-/// Those who see an account, as far as they may have clients here.
+/// The account's presence subscribers that may have clients here.
 fn contacts<'s>(table: &'s Table, state: &'s State, owner: &'s BareJid) -> Vec<&'s BareJid> {
     let here = table.people();
     match watchers(state, owner, here.len()) {

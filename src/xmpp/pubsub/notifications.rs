@@ -1,4 +1,4 @@
-//! What clients are told of items (XEP-0060 §7.1.2), and which items they get without asking.
+//! Item notifications (XEP-0060 §7.1.2), and the items that clients receive automatically.
 
 use std::sync::Arc;
 
@@ -20,15 +20,16 @@ use crate::xmpp::outbox::Outgoing;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaText, StreamCondition, StreamError};
 
-/// A notification that is written when its turn comes. Until then no payload is in memory for it.
+/// A notification that is serialized when it reaches the front of the queue. Its payload is not
+/// loaded until then.
 #[derive(Clone, Debug)]
 pub enum Notification {
     Item(Arc<Told>),
-    /// The bookmarks of the client's user, as older clients want them.
+    /// The user's bookmarks, as the legacy list.
     BookmarkList,
 }
 
-/// An item of which clients are told.
+/// The notification for one item.
 #[derive(Debug)]
 pub struct Told {
     pub address: Address,
@@ -36,14 +37,14 @@ pub struct Told {
     pub item: Arc<Item>,
     /// The id of the message.
     pub id: String,
-    /// The client that has published it, for those who may know.
+    /// The publishing client, for recipients that may see it.
     pub publisher: Option<Jid>,
-    /// Whether it was published before the recipient was there, or was interested.
+    /// Whether the item was published before the recipient was available or interested.
     pub is_old: bool,
 }
 
 impl Told {
-    /// The newest item of a node, or another old one.
+    /// A notification for the last item of a node, or another earlier one.
     pub fn old(address: &Address, node: &Arc<Node>, item: &Arc<Item>) -> Arc<Self> {
         Arc::new(Self {
             address: address.clone(),
@@ -51,7 +52,7 @@ impl Told {
             item: Arc::clone(item),
             id: format!("item-{}", item.number),
             publisher: None,
-            // The placeholder of a vCard4 node has no time.
+            // The placeholder of a vCard4 node has no timestamp.
             is_old: item.number > 0,
         })
     }
@@ -81,7 +82,7 @@ impl Told {
     }
 }
 
-/// A message about a node.
+/// An event message from a PubSub host.
 pub fn message(from: &BareJid, is_headline: bool, news: Element) -> Element {
     Element::new("message", ns::CLIENT)
         .with_attr("from", from.as_str())
@@ -90,7 +91,7 @@ pub fn message(from: &BareJid, is_headline: bool, news: Element) -> Element {
 }
 
 impl Session {
-    /// Writes a notification. There is none if the item is gone: the client is told of that, too.
+    /// Serializes a notification. `None` if the item is gone, which has its own notification.
     pub async fn notification(&self, of: Notification) -> Result<Option<Outgoing>, StreamError> {
         let service = self.service();
         let Notification::Item(told) = of else {
@@ -99,7 +100,8 @@ impl Session {
             return Ok(Some(message(&self.jid.bare, true, items).into()));
         };
         let (state, address) = (service.local(), &told.address);
-        // A profile is sent as it is now, so access must be checked as it is now.
+        // A profile is sent in its current form, so access must be checked against the current
+        // state.
         if vcard4::owner(&state, address).is_some() && readable_node(self, &state, address).is_err()
         {
             return Ok(None);
@@ -117,11 +119,11 @@ impl Session {
 }
 
 fn unread(error: impl std::fmt::Debug) -> StreamError {
-    tracing::error!(?error, "what was published cannot be read");
+    tracing::error!(?error, "cannot read a published item");
     StreamError::new(StreamCondition::InternalServerError)
 }
 
-/// What a client gets of the nodes of its own user.
+/// The notifications that a client is due from its own user's nodes.
 pub fn own_due(
     state: &State,
     domain: &Domain,
@@ -137,10 +139,10 @@ pub fn own_due(
     due
 }
 
-/// Other users, found while their items are written.
+/// Other users, enumerated lazily while their items are written.
 pub type People = Box<dyn Iterator<Item = BareJid> + Send>;
 
-/// What a client gets of the nodes of other users, as fast as it reads.
+/// The notifications that a client is due from other users' nodes, generated as it reads.
 pub fn due(
     service: &Arc<Service>,
     client: &BareJid,

@@ -1,5 +1,4 @@
-//! Who is subscribed to a node, and who may do what with it (XEP-0060 §5.6, §5.7, §6.1, §6.2, §8.6 to
-//! §8.9).
+//! Subscriptions and affiliations of PubSub nodes (XEP-0060 §5.6, §5.7, §6.1, §6.2, §8.6 to §8.9).
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 
-/// The fields of the question to owners.
+/// The fields of the subscription authorization form.
 const NODE: &str = "pubsub#node";
 const SUBSCRIBER: &str = "pubsub#subscriber_jid";
 const ALLOW: &str = "pubsub#allow";
@@ -29,7 +28,7 @@ fn value<T: Copy>(all: &[(&str, T)], name: Option<&str>) -> Result<T, StanzaErro
     found.ok_or_else(|| StanzaCondition::NotAcceptable.into())
 }
 
-/// How somebody is subscribed to a node.
+/// A `<subscription/>` element with a JID's subscription state.
 pub fn subscription(
     namespace: &'static str,
     node: &str,
@@ -47,7 +46,7 @@ fn affiliation(namespace: &'static str, what: Affiliation) -> Element {
     Element::new("affiliation", namespace).with_attr("affiliation", name)
 }
 
-/// What the owners are asked when somebody wants to subscribe.
+/// The authorization request that owners receive for a pending subscription.
 fn question(node: &str, jid: &Jid) -> Element {
     let (title, jid) = ("Somebody wants to subscribe to a node", jid.to_string());
     let form = Element::new("x", ns::DATA)
@@ -62,8 +61,8 @@ fn question(node: &str, jid: &Jid) -> Element {
     Element::new("message", ns::CLIENT).with_child(form)
 }
 
-/// Carries out what an owner has decided about somebody who wants to subscribe. False if the message
-/// is about something else.
+/// Executes an owner's decision on a pending subscription. Returns false if the message is not an
+/// authorization form.
 pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<bool, StanzaError> {
     let form = Submitted::within(message);
     let is_it = |form: &Submitted| form.first("FORM_TYPE").as_deref() == Some(ns::PUBSUB_APPROVAL);
@@ -77,7 +76,7 @@ pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<
     let service = session.service();
     let state = service.local();
     let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
-    // Another owner may have decided already, and perhaps otherwise.
+    // Another owner may already have decided, possibly differently.
     if node.subscription(&jid) != Some(Subscription::Pending) {
         return Err(StanzaCondition::Conflict.into());
     }
@@ -92,9 +91,9 @@ pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<
     Ok(true)
 }
 
-/// What clients want for themselves.
+/// Requests about the client's own subscriptions and affiliations.
 impl NodeRequest<'_> {
-    /// Who is to be subscribed: the user, or one of his clients.
+    /// The JID to subscribe: the user's bare JID, or one of their full JIDs.
     fn subscriber(&self) -> Result<Jid, StanzaError> {
         let bad = |why| move || errors::error(StanzaCondition::BadRequest, why);
         let jid = self.wanted.attr("jid").ok_or_else(bad("jid-required"))?;
@@ -138,7 +137,8 @@ impl NodeRequest<'_> {
         Ok(None)
     }
 
-    /// The nodes that may have to do with the client; only the one that it names, if it does.
+    /// The nodes in which the client may have a subscription or affiliation, limited to the
+    /// requested node if there is one.
     fn own_nodes(&self) -> Vec<(&Arc<str>, &Arc<Node>)> {
         let own = &self.session.jid.bare;
         let all = &self.state.pubsub;
@@ -170,7 +170,7 @@ impl NodeRequest<'_> {
         self.result(Element::new("subscriptions", ns::PUBSUB).with_children(all))
     }
 
-    /// What the client is to which nodes.
+    /// The client's affiliations.
     pub fn own_affiliations(&self) -> Answer {
         let own = &self.session.jid.bare;
         let domain = self.session.service().domain();
@@ -183,7 +183,7 @@ impl NodeRequest<'_> {
     }
 }
 
-/// What owners want.
+/// Requests by node owners.
 impl NodeRequest<'_> {
     pub fn subscriptions(&self) -> Answer {
         let address = self.address()?;
@@ -248,7 +248,7 @@ impl NodeRequest<'_> {
         let changes = changes?;
         let people: BTreeSet<&BareJid> = changes.iter().map(|(jid, _)| jid).collect();
         if people.len() < changes.len() {
-            return Err(StanzaCondition::BadRequest.into()); // which one counts?
+            return Err(StanzaCondition::BadRequest.into()); // duplicate JIDs are ambiguous
         }
         let people: Vec<BareJid> = changes.iter().map(|(jid, _)| jid.clone()).collect();
         let command = Command::SetAffiliations(AffiliationChanges {
@@ -265,7 +265,8 @@ impl NodeRequest<'_> {
         self.refuse(refused.collect())
     }
 
-    /// Names those whose affiliation is as it was (§8.9.2.4). The others have their new one.
+    /// Reports the JIDs whose affiliation was not changed (§8.9.2.4). The other changes have been
+    /// applied.
     fn refuse(&self, refused: Vec<(&BareJid, Refusal)>) -> Answer {
         let Some((_, first)) = refused.first() else {
             return Ok(None);

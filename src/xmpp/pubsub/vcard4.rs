@@ -19,7 +19,7 @@ use crate::xmpp::server::Server;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// Answers the IQ form, which XEP-0292 had before version 0.12.
+/// Handles the IQ protocol, which XEP-0292 had before version 0.12.
 pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> Answer {
     let (state, address) = (session.service().local(), Address::new(host, NODE));
     let user = vcard4::owner(&state, &address).ok_or(StanzaCondition::ServiceUnavailable)?;
@@ -124,7 +124,7 @@ impl NodeRequest<'_> {
 
 impl Server {
     /// Notifies the subscribers of a vCard4 node that its owner's vcard-temp document has changed.
-    /// `later` is what happened after that.
+    /// `later` holds the subsequent events of the batch.
     pub fn tell_vcard(&self, state: &State, user: &Localpart, id: PushId, later: &[(u64, Event)]) {
         let address = vcard4::address(user);
         let same_entry = later.iter().take_while(|(index, _)| *index == id.index);

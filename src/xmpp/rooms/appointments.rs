@@ -1,4 +1,4 @@
-//! Owners and admins as fields of the form with a room's settings (XEP-0045 §10.2).
+//! The owner and admin fields of the room configuration form (XEP-0045 §10.2).
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use crate::state::rooms::{Change, NewRank, Room};
 use crate::xmpp::forms::{Submitted, offer};
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// The higher rank comes last, so it counts for who is named twice.
+/// The higher affiliation comes last, so it wins for a user who is listed in both.
 const FIELDS: [(&str, &str, Affiliation); 2] = [
     ("muc#roomconfig_roomadmins", "Admins", Affiliation::Admin),
     ("muc#roomconfig_roomowners", "Owners", Affiliation::Owner),
 ];
 
-/// The fields, with those who have the rank now. Groups have no field.
+/// The fields, with the current admins and owners. Groups are not listed.
 pub fn fields(room: &Room) -> impl Iterator<Item = Element> {
     FIELDS.iter().map(|(name, label, rank)| {
         let users: Vec<&str> = users(room, *rank).map(BareJid::as_str).collect();
@@ -30,7 +30,8 @@ fn users(room: &Room, rank: Affiliation) -> impl Iterator<Item = &BareJid> {
     })
 }
 
-/// What changes with a form. Whoever had a rank and is not named any more stays as a member.
+/// The affiliation changes in a submitted form. An admin or owner who is no longer listed becomes a
+/// member.
 pub fn changes(room: &Room, form: Submitted) -> Result<Vec<Change>, StanzaError> {
     let is_there = |name: &str| form.names().any(|one| one == name);
     let present = FIELDS.iter().filter(|(name, ..)| is_there(name));
@@ -104,6 +105,6 @@ mod tests {
         let expected = vec![(jid("cid"), Affiliation::Member)];
         assert_eq!(changed("admins", &[]), Some(expected));
         assert_eq!(changed("other", &["dee"]), Some(Vec::new()));
-        assert_eq!(changed("owners", &[]), None, "somebody has to own it");
+        assert_eq!(changed("owners", &[]), None, "a room must have an owner");
     }
 }

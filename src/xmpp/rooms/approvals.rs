@@ -1,8 +1,8 @@
-//! Requests that others decide: for voice in a moderated room (XEP-0045 §7.13, §8.6), and to become
-//! a member (§9.9).
+//! Requests that need approval: voice in a moderated room (XEP-0045 §7.13, §8.6) and membership
+//! (§9.9).
 //!
-//! The room keeps no list of them. A question names who has asked, and whoever approves it needs
-//! the right to do that himself.
+//! The room does not store pending requests. The approval form names the requester, and the
+//! approver must have the privilege to make the change directly.
 
 use std::sync::Arc;
 
@@ -23,10 +23,11 @@ const GRANT: &str = "muc#request_allow";
 /// The nickname that a user wants to reserve.
 pub const NICK: &str = "muc#register_roomnick";
 const ADMIT: &str = "muc#register_allow";
-/// The user who wants to become a member. The XEP has no field for that.
+/// The user who requests membership. The XEP defines no field for this.
 const USER: &str = "x-muc#register_jid";
 
-/// Carries out what the form in a message to a room asks for. False if it is none of these forms.
+/// Handles a voice or membership form in a message to a room. Returns false if the message has
+/// neither.
 pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<bool, StanzaError> {
     let Some(form) = Submitted::within(stanza) else {
         return Ok(false);
@@ -51,7 +52,7 @@ fn question(kind: &str, title: &str, fields: impl IntoIterator<Item = Element>) 
     Element::new("message", ns::CLIENT).with_child(form)
 }
 
-/// Asks the moderators who are inside.
+/// Forwards a voice request to the moderators in the room.
 fn ask_for_voice(session: &Session, at: &Address, form: Submitted) -> Result<(), StanzaError> {
     let state = session.service().local();
     let room = state.rooms.get(&at.service, &at.room);
@@ -87,10 +88,10 @@ fn voice_question(own: &Occupant) -> Element {
         offer(ROOM_NICK, "text-single", "Nickname", &[&nick], &[]),
         offer(GRANT, "boolean", "Let this person speak?", &["0"], &[]),
     ];
-    question(ns::MUC_REQUEST, "Somebody wants to speak", fields)
+    question(ns::MUC_REQUEST, "Voice request", fields)
 }
 
-/// What the admins of a room are asked when somebody wants to become a member.
+/// The approval form that a room's admins receive when a user requests membership.
 pub fn membership_question(user: &BareJid, nick: &Resource) -> Element {
     let fields = [
         offer(USER, "jid-single", "User", &[user.as_str()], &[]),
@@ -99,7 +100,7 @@ pub fn membership_question(user: &BareJid, nick: &Resource) -> Element {
     ];
     question(
         ns::MUC_REGISTER,
-        "Somebody wants to become a member",
+        "Membership request",
         fields,
     )
 }
@@ -124,7 +125,7 @@ async fn decide_voice(
     change(session, at, vec![voice]).await
 }
 
-/// The occupant who has asked for voice, if it is still a visitor.
+/// The occupant who requested voice, if they are still a visitor.
 fn find_visitor<'r>(room: &'r Room, form: Submitted) -> Option<&'r Arc<Occupant>> {
     let (jid, nick) = (form.first(OCCUPANT)?, form.first(ROOM_NICK)?);
     let jid = Jid::parse(&jid).ok()?;
@@ -146,7 +147,7 @@ async fn decide_membership(
     let state = session.service().local();
     let room = state.rooms.get(&at.service, &at.room);
     let room = room.ok_or(StanzaCondition::ItemNotFound)?;
-    // Another admin may have decided already, and perhaps otherwise.
+    // Another admin may already have decided, possibly differently.
     if room
         .affiliations
         .of(&Affiliate::User(user.clone()))

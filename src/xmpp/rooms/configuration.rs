@@ -1,4 +1,4 @@
-//! What owners decide about their room (XEP-0045 §10).
+//! Room configuration and destruction by owners (XEP-0045 §10).
 
 use super::{address, appointments};
 use crate::actions::rooms::affiliation;
@@ -10,7 +10,7 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// A setting that is true or false: its field, its label, and where it stands.
+/// A boolean setting: its form field, its label, and an accessor.
 type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
 
 const SWITCHES: [Switch; 11] = [
@@ -54,7 +54,7 @@ const SWITCHES: [Switch; 11] = [
         "Members have to use their nickname",
         |s| &mut s.login_restricted_to_nickname,
     ),
-    // Its value follows from the password.
+    // This value is derived from the password; the accessor is unused.
     (
         "muc#roomconfig_passwordprotectedroom",
         "A password is needed",
@@ -75,7 +75,7 @@ const BROADCAST: &str = "muc#roomconfig_presencebroadcast";
 const ALLOW_PM: &str = "muc#roomconfig_allowpm";
 const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", "none"];
 
-/// The form with the present settings.
+/// The configuration form with the current settings.
 pub fn form(room: &Room) -> Element {
     let settings = &room.settings;
     let password = settings.password.as_ref().map_or("", Password::expose);
@@ -166,7 +166,7 @@ pub fn form(room: &Room) -> Element {
         .with_children(appointments::fields(room))
 }
 
-/// The settings with what an owner has filled in. Fields that are not there leave the old value.
+/// Applies a submitted form to the settings. Omitted fields keep their values.
 fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     let mut new = old.clone();
     if let Some(value) = ARCHIVING_ALIASES.iter().find_map(|name| form.first(name)) {
@@ -218,7 +218,7 @@ fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
     Ok(new)
 }
 
-/// Answers the question for the form.
+/// Handles a request for the configuration form.
 pub fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
@@ -229,7 +229,7 @@ pub fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
     Ok(Element::new("query", ns::MUC_OWNER).with_child(form(room)))
 }
 
-/// Carries out what an owner wants: new settings, the end of the room, or none of it.
+/// Handles an owner's request to configure the room, destroy it, or cancel configuration.
 pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
     let (service, address, by) = (session.service(), address(to)?, session.jid.bare.clone());
     if let Some(destroy) = query.child("destroy", ns::MUC_OWNER) {
@@ -247,7 +247,7 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         .child("x", ns::DATA)
         .ok_or(StanzaCondition::BadRequest)?;
     match (form.attr("type"), Submitted::within(query)) {
-        // Who cancels the first form does not want the room (§10.1.3).
+        // Cancelling the initial configuration destroys the room (§10.1.3).
         (Some("cancel"), _) if room.is_locked => {
             let next = (None, None);
             Ok(service.end_own_room(address, by, None, next).await?)
@@ -256,7 +256,7 @@ pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), Sta
         (_, Some(form)) => {
             let settings = read(&room.settings, form)?;
             let changes = appointments::changes(room, form)?;
-            // Whoever steps down as an owner does so last.
+            // Apply the settings first: the affiliation changes may remove the caller's ownership.
             service
                 .configure_room(address.clone(), by, settings)
                 .await?;

@@ -1,4 +1,4 @@
-//! The rooms of a chat service, and who is in a room (XEP-0045 §6.3, §6.5).
+//! Service discovery of a chat service's rooms and of a room's occupants (XEP-0045 §6.3, §6.5).
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -13,10 +13,11 @@ use crate::xmpp::pages::{self, Wanted};
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// How many rooms or people one answer lists.
+/// The maximum number of rooms or occupants in one response.
 const LISTED_MAX: usize = 1_000;
 
-/// The public rooms of a service, or those who are in a room that everybody can find and enter.
+/// Lists the public rooms of a service, or the occupants of a room. Only a public, open room lists
+/// its occupants to outsiders.
 pub fn items(
     session: &Session,
     state: &State,
@@ -46,8 +47,8 @@ fn people(session: &Session, state: &State, address: &Address) -> Element {
     Element::new("query", ns::DISCO_ITEMS).with_children(items)
 }
 
-/// A page of the list, in which a room is named by its localpart. A client that has not asked for pages learns
-/// that there are more by the ends of this one.
+/// One page of the room list, with localparts as result set ids (XEP-0059). A truncated list
+/// includes `<set/>` even if the client did not request paging, so that it knows there are more.
 fn rooms(state: &State, service: &str, wanted: &Wanted) -> Result<Element, StanzaError> {
     let name = |id: &Option<String>| id.as_deref().map(Localpart::parse).transpose();
     let after = name(&wanted.after).map_err(|_| StanzaCondition::ItemNotFound)?;

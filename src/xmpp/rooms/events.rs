@@ -1,4 +1,4 @@
-//! Tells the clients of this node what happens in their rooms, in the order of the log.
+//! Delivers room events to the clients of this node, in log order.
 
 use std::sync::Arc;
 
@@ -16,19 +16,19 @@ use crate::xmpp::outbox::{List, Outgoing};
 use crate::xmpp::server::Server;
 use crate::xmpp::stream::Element;
 
-/// What has happened in a room.
+/// The context of a room event.
 pub struct InRoom<'e> {
     pub state: &'e State,
     pub address: &'e Address,
-    /// As it is after the event.
+    /// The room after the event.
     pub room: &'e Arc<Room>,
     pub cause: &'e Cause,
-    /// What else comes of the same log entry, after this.
+    /// The remaining events of the same log entry.
     pub later: &'e [(u64, Event)],
 }
 
 impl InRoom<'_> {
-    /// Whether the same is told next of another client with this nickname.
+    /// Whether a later event reports the same change for another client that shares this nickname.
     fn comes_again(&self, occupant: &Occupant, is_gone: bool) -> bool {
         let is_same = |event: &Event| match event {
             Event::Room { address, event, .. } if address == self.address => match event {
@@ -42,21 +42,21 @@ impl InRoom<'_> {
     }
 }
 
-/// What others are told of an occupant besides its presence.
+/// Details that are broadcast with an occupant's presence.
 #[derive(Default)]
 struct Appearance<'a> {
     is_gone: bool,
-    /// It has left by itself, and may say something.
+    /// The occupant left voluntarily, so their unavailable presence may carry a status.
     says_farewell: bool,
-    /// It has just entered.
+    /// The occupant has just joined.
     is_new: bool,
-    /// Status codes of the room.
+    /// MUC status codes.
     codes: &'a [u16],
-    /// The nickname that follows this one.
+    /// The new nickname, in a nickname change.
     new_nick: Option<&'a Resource>,
 }
 
-/// Whether the room tells everybody about those with this role. Without a list it tells about all.
+/// Whether the room broadcasts presence for this occupant's role. An empty list means all roles.
 fn is_shown(room: &Room, occupant: &Occupant) -> bool {
     let roles = &room.settings.broadcast;
     roles.is_empty() || roles.contains(&occupant.role)
@@ -117,7 +117,7 @@ impl Server {
             RoomEvent::Configured(before) => {
                 self.tell_codes(at, &changes(before, &at.room.settings))
             }
-            // Clients ask then what is new (XEP-0486 §3.2).
+            // Status 104 makes clients fetch the new avatar (XEP-0486 §3.2).
             RoomEvent::PictureChanged => self.tell_codes(at, &[104]),
             RoomEvent::Destroyed(occupants) => {
                 for occupant in occupants.iter().filter(|one| self.has(one)) {
@@ -128,7 +128,7 @@ impl Server {
         }
     }
 
-    /// Whether the client of an occupant is connected to this node.
+    /// Whether the occupant's client is connected to this node.
     fn has(&self, occupant: &Occupant) -> bool {
         occupant.node == self.service.parts.node
     }
@@ -153,7 +153,7 @@ impl Server {
         }
     }
 
-    /// Tells everybody inside how an occupant is, and the occupant as well, who may have left.
+    /// Broadcasts an occupant's presence to the room and to the occupant, who may have left.
     fn show_occupant(&self, at: &InRoom, occupant: &Occupant, appearance: &Appearance) {
         let secret = self.service.room_secret(at.state);
         let id = occupant_id(&secret, &at.address.jid(), &occupant.session.bare);
@@ -173,14 +173,15 @@ impl Server {
         if appearance.is_gone && self.has(occupant) {
             self.push(occupant, presence.write(true, true).into());
         }
-        // While another client of the user has the nickname, it is still there for the others.
+        // While another client of the user holds the nickname, the others see no departure.
         let stays = || at.room.named(&occupant.nick).next().is_some();
         if appearance.is_gone && (stays() || at.comes_again(occupant, true)) {
             return;
         }
         let mut written: [Option<Outgoing>; 3] = [None, None, None];
         let others = at.room.iter().filter(|one| self.has(one));
-        // Who leaves has been told. Who enters is told at his place among the others.
+        // A leaving client was notified above. A joining one gets its own presence at the end of
+        // the occupant list.
         let is_told = appearance.is_gone || appearance.is_new;
         for one in others.filter(|one| !is_told || one.serial != occupant.serial) {
             let is_own = one.session.bare == occupant.session.bare && one.nick == occupant.nick;
@@ -200,7 +201,7 @@ impl Server {
         let secret = self.service.room_secret(at.state);
         let id = occupant_id(&secret, &from.bare, &message.from.bare);
         let in_archive = self.service.archive_ids(at.state).of(message.id);
-        // Moderators need an id for every text, also for one that the archive does not list.
+        // Moderators need a stanza id for every message with a body, even one that is not archived.
         let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
         let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
         let outgoing = Outgoing::to_client(Arc::new(text));
@@ -218,7 +219,8 @@ impl Server {
         }
     }
 
-    /// Tells those who may know it that somebody who is not inside has another affiliation.
+    /// Announces an affiliation change of a user who is not in the room to the occupants who may
+    /// see real JIDs.
     fn tell_affiliation(&self, at: &InRoom, user: &BareJid, affiliation: Option<Affiliation>) {
         let item = Element::new("item", ns::MUC_USER)
             .with_attr(
@@ -238,8 +240,8 @@ impl Server {
         }
     }
 
-    /// Gives a client that has entered all that it has to know, as of this moment (§7.2.2): who is
-    /// inside, its own presence, what was said, and the subject.
+    /// Sends the join sequence to a client, as of this event (§7.2.2): the occupants' presence, its
+    /// self-presence, the history, and the subject.
     fn greet(&self, at: &InRoom, own: &Arc<Occupant>, history: HistoryRequest, is_renamed: bool) {
         let Some(client) = self.clients.get(own.stream).filter(|_| self.has(own)) else {
             return;
@@ -259,7 +261,7 @@ impl Server {
         client.outbox.push(subject(at).into());
     }
 
-    /// The presence of everybody inside, and that of the client itself at the end.
+    /// The presence of all occupants, ending with the client's self-presence.
     fn presences(&self, at: &InRoom, own: &Arc<Occupant>, is_renamed: bool) -> List {
         let (address, room, own) = (at.address.clone(), Arc::clone(at.room), Arc::clone(own));
         let (jid, sees_jid) = (address.jid(), sees_jids(&room, &own));
@@ -309,7 +311,7 @@ fn codes(reason: LeaveReason) -> &'static [u16] {
     }
 }
 
-/// What a change of the settings is called (§10.2.1).
+/// The status codes that announce a configuration change (§10.2.1).
 fn changes(before: &Settings, now: &Settings) -> Vec<u16> {
     let is_log = before.log_enabled != now.log_enabled;
     let log = is_log.then_some(if now.log_enabled { 170 } else { 171 });
@@ -332,7 +334,7 @@ fn message(address: &Address) -> Element {
         .with_attr("from", address.jid().to_string())
 }
 
-/// The subject is always told, also if there is none (§7.2.15).
+/// The subject is always sent, even if it is empty (§7.2.15).
 fn subject(at: &InRoom) -> Element {
     let (room, element) = (at.room, Element::new("subject", ns::CLIENT));
     let Some(subject) = &room.subject else {

@@ -1,4 +1,4 @@
-//! Invitations that occupants send through their room, and the answers to them (XEP-0045 §7.8.2).
+//! Mediated invitations and declines (XEP-0045 §7.8.2).
 
 use super::address;
 use crate::base::jid::Jid;
@@ -9,7 +9,7 @@ use crate::xmpp::outbox::Outgoing;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// Carries out what a message to a room asks for.
+/// Handles a message to a room that carries invitations or a decline.
 pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let address = address(to)?;
     let x = stanza.child("x", ns::MUC_USER);
@@ -44,7 +44,7 @@ pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<(), S
         .await?)
 }
 
-/// Tells whoever has invited the client that it does not come.
+/// Forwards a decline to the inviter.
 fn decline_invitation(
     session: &Session,
     room: &Address,

@@ -1,4 +1,4 @@
-//! Messages to a room, or to somebody inside (XEP-0045 §7.4, §7.5, §8.1).
+//! Groupchat messages, private messages and subject changes (XEP-0045 §7.4, §7.5, §8.1).
 
 use std::sync::Arc;
 
@@ -16,7 +16,8 @@ use crate::xmpp::retraction::is_retraction;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 
-/// Takes a message whose forged parts are removed. It is the `number`th stanza of the session.
+/// Handles a message whose spoofed elements have been stripped. It is the `number`th stanza of the
+/// session.
 pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) -> Fate {
     let is_groupchat = stanza.attr("type") == Some("groupchat");
     let refuse =
@@ -34,7 +35,7 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
         };
         return Fate::Done(done.err().and_then(|error| error.answer(&stanza)));
     }
-    // Only the room says who somebody is.
+    // Only the room may assert an occupant's identity.
     stanza.retain_children(|child| !child.is("x", ns::MUC_USER));
     if let Err(error) = retraction::on_message(session, &to, &mut stanza).await {
         return Fate::Done(error.answer(&stanza));
@@ -46,7 +47,8 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
         (Some(_), _) => Some(RoomText::Private),
         (None, _) if !is_worth_storing(&stanza) => None,
         (None, _) if !is_groupchat => Some(RoomText::Private),
-        // The history keeps only messages with a text, and occupants who rejoin need this one.
+        // The history keeps only messages with a body, and occupants who rejoin need the
+        // retraction.
         (None, _) if is_retraction(&stanza) => Some(RoomText::Body(RETRACTION_TEXT.into())),
         (None, _) => Some(RoomText::Body(Box::default())),
     };
@@ -61,7 +63,7 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
         return Fate::Done(sent.err().and_then(|error| error.answer(&stanza)));
     }
     if !is_groupchat {
-        // Tells the clients of the recipient that the message comes out of a room (§7.5).
+        // Marks the message as a MUC private message for the recipient's clients (§7.5).
         stanza.push(Element::new("x", ns::MUC_USER));
     }
     let handling = handling(&stanza);
@@ -79,7 +81,7 @@ pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) 
     })
 }
 
-/// The client's address in the room, and who gets its messages.
+/// The sender's occupant JID and the recipients.
 type Exchange = Result<(Jid, Vec<Arc<Occupant>>), StanzaError>;
 
 fn all(session: &Session, to: &Jid) -> Exchange {
@@ -103,7 +105,7 @@ fn private(session: &Session, to: &Jid) -> Exchange {
     Ok((from, others))
 }
 
-/// Sends a message that is not stored to those who are inside now. It may be lost.
+/// Sends a message that is not stored to the current occupants. Delivery is best effort.
 fn pass_on(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let state = session.service().local();
     let (from, recipients) = match &to.resource {

@@ -1,7 +1,7 @@
-//! Chat rooms for clients (XEP-0045).
+//! Multi-user chat (MUC, XEP-0045).
 //!
-//! Every node knows who is inside and what is said, in one order. So each tells its own clients
-//! what the log says, and a room needs no node of its own.
+//! Every node has all occupants and messages, in the same order. So each node notifies its own
+//! clients from the log, and no node owns a room.
 
 mod appointments;
 mod approvals;
@@ -37,13 +37,13 @@ pub use occupant::with_jid;
 pub use presence::{leave_all, set};
 pub use requests::answer;
 
-/// Whether an address belongs to a chat service.
+/// Whether a JID belongs to a MUC service.
 pub fn is_room(state: &State, to: &Jid) -> bool {
     state.services.get(to.domain()).is_some()
 }
 
-/// Whether another client of a sender gets a copy of a message. If that is a private one in a room, only
-/// those do that are there under the same nickname (XEP-0280 §6.1).
+/// Whether another of the sender's sessions receives a carbon of a message. For a MUC private
+/// message, only sessions that are in the room under the same nickname do (XEP-0280 §6.1).
 pub fn shares(state: &State, to: &Jid, from: &Jid, other: &sessions::Session) -> bool {
     let name = to.node().unwrap_or_default();
     let Some(room) = state.rooms.get(to.domain(), name) else {
@@ -63,30 +63,30 @@ fn address(to: &Jid) -> Result<Address, StanzaError> {
     })
 }
 
-/// A nickname that a client has chosen. Nobody can see a blank one (§17.1).
+/// Parses a nickname. Blank ones are rejected, because they would be invisible (§17.1).
 fn nickname(text: &str) -> Option<Resource> {
     let nick = Resource::parse(text).ok();
     nick.filter(|nick| !nick.trim().is_empty())
 }
 
 impl Session {
-    /// The element by which others know a user in a room (XEP-0421).
+    /// A user's `<occupant-id/>` in a room (XEP-0421).
     pub fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
         let service = self.service();
         let secret = service.room_secret(&service.local());
         id_element(&occupant_id(&secret, room, user))
     }
 
-    /// The address of the client in a room, if it is inside.
+    /// The client's occupant JID, if it is in the room.
     fn in_room(&self, state: &State, address: &Address) -> Option<Jid> {
         let room = state.rooms.get(&address.service, &address.room)?;
         let occupant = room.occupant(self.serial)?;
         Some(Jid::new(address.jid(), Some(occupant.nick.clone())))
     }
 
-    /// The clients of the occupant to whom this one, who is inside as `own`, sends something. Neither
-    /// of the two may block the other's address in the room (XEP-0191), and the privacy lists of all
-    /// those clients must allow this kind of stanza.
+    /// The sessions of the occupant `to`, for a stanza from this client's occupant JID `own`.
+    /// Neither side may block the other's occupant JID (XEP-0191), and the privacy lists of all
+    /// those sessions must allow this kind of stanza.
     fn others(
         &self,
         state: &State,

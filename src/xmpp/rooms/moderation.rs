@@ -1,4 +1,4 @@
-//! Roles and affiliations, as occupants and owners ask for them and change them (XEP-0045 §8, §9).
+//! Listing and changing roles and affiliations (XEP-0045 §8, §9).
 
 use super::occupant::shows_jids;
 use super::{address, nickname};
@@ -29,7 +29,7 @@ fn role(name: &str) -> Result<Option<Role>, StanzaError> {
     }
 }
 
-/// Everybody with an affiliation or a role.
+/// Lists the users with the requested affiliation or role.
 pub fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, StanzaError> {
     let (state, address) = (session.service().local(), address(to)?);
     let room = state.rooms.get(&address.service, &address.room);
@@ -61,8 +61,9 @@ pub fn list(session: &Session, to: &Jid, query: &Element) -> Result<Element, Sta
     Ok(Element::new("query", ns::MUC_ADMIN).with_children(items))
 }
 
-/// Whoever can change a list may read it (§9.2, §9.5, §10.5, §10.8). The lists have addresses, so all
-/// others who belong to the room get them only if it hides none. Who is banned is never their matter.
+/// Anyone who can change a list may read it (§9.2, §9.5, §10.5, §10.8). The lists contain real
+/// JIDs, so other occupants and affiliated users get them only in a non-anonymous room, and never
+/// the ban list.
 fn may_list(room: &Room, own: Option<Affiliation>, is_inside: bool, wanted: Affiliation) -> bool {
     match own {
         Some(Affiliation::Owner) => true,
@@ -78,7 +79,7 @@ fn may_list(room: &Room, own: Option<Affiliation>, is_inside: bool, wanted: Affi
 
 fn affiliated(who: &Affiliate, wanted: Affiliation, room: &Room) -> Option<Element> {
     let Affiliate::User(jid) = who else {
-        return None; // clients know no groups
+        return None; // the protocol cannot express group affiliations
     };
     let inside = room.iter().find(|one| one.session.bare == *jid);
     let item = item()
@@ -119,8 +120,8 @@ pub async fn change(session: &Session, to: &Jid, query: &Element) -> Result<(), 
     Ok(service.moderate_room(address, jid, serial, changes).await?)
 }
 
-/// The nickname that is reserved for somebody with an affiliation from now on. An empty one takes
-/// it away (§9.5).
+/// The nickname reservation in an affiliation item, if any. An empty nickname removes the
+/// reservation (§9.5).
 fn reservation(item: &Element) -> Result<Option<Change>, StanzaError> {
     let has_one = |name: &&str| !matches!(*name, "none" | "outcast");
     let affiliation = item.attr("affiliation").filter(has_one);

@@ -1,4 +1,4 @@
-//! How an occupant looks to the others in a room (XEP-0045 §7.2.3).
+//! Builds occupant presence and occupant ids (XEP-0045 §7.2.3, XEP-0421).
 
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
@@ -9,25 +9,25 @@ use crate::state::rooms::{Address, Cause, Occupant, Role, Room};
 use crate::xmpp::ns;
 use crate::xmpp::stream::Element;
 
-/// The presence of an occupant, as it is about to be written.
+/// An occupant's presence, ready to be serialized.
 pub struct Presence<'p> {
     pub address: &'p Address,
     pub occupant: &'p Occupant,
     /// See [`occupant_id`].
     pub id: &'p str,
     pub is_available: bool,
-    /// What the client itself says, as canonical XML.
+    /// The children of the client's own presence stanza, as canonical XML.
     pub says: &'p str,
-    /// Status codes of the room.
+    /// MUC status codes.
     pub codes: &'p [u16],
-    /// The nickname to come, if this is the end of the old one.
+    /// The new nickname, if this is the unavailable presence of a nickname change.
     pub new_nick: Option<&'p Resource>,
     pub cause: &'p Cause,
 }
 
 impl Presence<'_> {
-    /// Writes it for those who may see the real JID, or may not, and for the occupant itself
-    /// (status 110).
+    /// Builds the stanza, with or without the real JID. Self-presence always has it, and status
+    /// 110.
     pub fn write(&self, with_jid: bool, is_own: bool) -> Element {
         let occupant = self.occupant;
         let affiliation = occupant.affiliation.map_or("none", Affiliation::as_str);
@@ -59,23 +59,23 @@ impl Presence<'_> {
     }
 }
 
-/// Whether a room is so open that everybody sees who the others are (status 100).
+/// Whether the room is non-anonymous (status 100).
 pub fn shows_jids(room: &Room) -> bool {
     room.settings.can_anyone_discover_jid
 }
 
-/// Whether this occupant sees who the others are.
+/// Whether this occupant may see real JIDs.
 pub fn sees_jids(room: &Room, occupant: &Occupant) -> bool {
     shows_jids(room) || occupant.role == Role::Moderator
 }
 
-/// Says who has sent an archived message (XEP-0313 §6.1.2).
+/// The element that names the real sender of an archived message (XEP-0313 §6.1.2).
 pub fn with_jid(jid: &Jid) -> Element {
     let item = Element::new("item", ns::MUC_USER).with_attr("jid", jid.to_string());
     Element::new("x", ns::MUC_USER).with_child(item)
 }
 
-/// How somebody's id is written.
+/// The `<occupant-id/>` element.
 pub fn id_element(id: &str) -> Element {
     Element::new("occupant-id", ns::OCCUPANT_ID).with_attr("id", id)
 }
@@ -84,7 +84,7 @@ pub fn status(code: u16) -> Element {
     Element::new("status", ns::MUC_USER).with_attr("code", code.to_string())
 }
 
-/// Who did it, and why.
+/// The `<actor/>` and `<reason/>` elements.
 pub fn because(cause: &Cause) -> impl Iterator<Item = Element> {
     let actor = cause.actor.as_ref().map(|nick| {
         let actor = Element::new("actor", ns::MUC_USER);
@@ -95,11 +95,11 @@ pub fn because(cause: &Cause) -> impl Iterator<Item = Element> {
     actor.into_iter().chain(reason)
 }
 
-/// Tells the same user again, whatever the nickname, without telling who it is (XEP-0421). With a full
-/// JID it tells one client from another.
+/// A pseudonymous id for a user that is stable across nickname changes (XEP-0421). Given a full
+/// JID, it identifies a single client.
 pub fn occupant_id(secret: &str, room: &BareJid, user: &str) -> String {
     let Ok(mut mac) = Hmac::<Sha256>::new_from_slice(secret.as_bytes()) else {
-        return String::new(); // a key of any length is right
+        return String::new(); // unreachable: HMAC accepts any key length
     };
     mac.update(room.as_bytes());
     mac.update(&[0]);

@@ -1,4 +1,4 @@
-//! Entering a room, changing nickname or presence inside, and leaving (XEP-0045 §7).
+//! Joining and leaving a room, nickname changes and presence updates (XEP-0045 §7).
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, Transport};
 
-/// Takes presence that a client sends to a room.
+/// Handles presence that a client sends to a room.
 pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
     let (service, serial) = (session.service(), session.serial);
     match stanza.attr("type") {
@@ -60,7 +60,7 @@ pub async fn set(session: &Session, to: &Jid, stanza: &Element) -> Result<(), St
     }
 }
 
-/// Leaves all rooms, for the client is no longer available to anybody (RFC 6121 §4.5.2).
+/// Leaves all rooms when the client broadcasts unavailable presence (RFC 6121 §4.5.2).
 pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let (service, serial) = (session.service(), session.serial);
     let rooms: Vec<_> = service.local().rooms.with(&serial).cloned().collect();
@@ -70,8 +70,8 @@ pub async fn leave_all(session: &Session, stanza: &Element) -> Result<(), Stanza
     Ok(())
 }
 
-/// Tells a client that it is not inside as it believes: it has sent its new presence, and did not ask
-/// to enter (§7.2.1).
+/// The kick presence for a client that sent a presence update, rather than a join, to a room that
+/// it is not in (§7.2.1).
 fn not_inside(to: &Jid) -> Element {
     let reason = Element::new("reason", ns::MUC_USER).with_text("You are not in the room.");
     let item = Element::new("item", ns::MUC_USER)
@@ -86,7 +86,7 @@ fn not_inside(to: &Jid) -> Element {
         .with_child(x)
 }
 
-/// What the others are to see of the stanza.
+/// The children of the stanza that are relayed to other occupants.
 fn children(stanza: &Element) -> Arc<str> {
     let is_shown =
         |child: &&Element| !matches!(child.namespace(), ns::MUC | ns::MUC_USER | ns::OCCUPANT_ID);
@@ -97,7 +97,7 @@ fn children(stanza: &Element) -> Arc<str> {
     text.into()
 }
 
-/// What the client wants to know of what was said (§7.2.13).
+/// Parses the client's discussion history request (§7.2.13).
 fn history(x: &Element) -> Result<HistoryRequest, StanzaError> {
     let mut request = HistoryRequest::default();
     let Some(history) = x.child("history", ns::MUC) else {

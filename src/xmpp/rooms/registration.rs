@@ -1,5 +1,4 @@
-//! Users who want to become members of a room under a nickname of their own (XEP-0045 §7.10,
-//! §7.12).
+//! Registering with a room to become a member and reserve a nickname (XEP-0045 §7.10, §7.12).
 
 use std::sync::Arc;
 
@@ -15,10 +14,10 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
 
-/// Asks a room which nickname is reserved for the client.
+/// The disco node at which a client queries its reserved nickname.
 pub const RESERVED_NICK: &str = "x-roomuser-item";
 
-/// The form, and whether the client has registered.
+/// Returns the registration form and the user's current registration, if any.
 pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
@@ -47,7 +46,7 @@ pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, Stanza
     Ok(query.with_child(form))
 }
 
-/// Registers the client, or ends that.
+/// Registers or unregisters the user.
 pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
     let address = address(to)?;
     let nick = match query.child("remove", ns::REGISTER) {

@@ -1,4 +1,4 @@
-//! Requests to a chat service, to a room, or to somebody inside (XEP-0045 §6, §17.3).
+//! IQs to a chat service, a room, or an occupant (XEP-0045 §6, §17.3).
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ const SERVICE: &[&str] = &[
     ns::PAGES,
 ];
 
-/// Answers a request, or hands it on. Results and errors go to the occupant that they are for.
+/// Handles or forwards an IQ. Results and errors are routed to the occupant they are addressed to.
 pub async fn answer(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
     let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
     let answered = match (&to.resource, is_request) {
@@ -110,8 +110,8 @@ async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
     }
 }
 
-/// The archive of a room, if the client may read it: who could not enter must not read what was
-/// said. The last value is whether it may know who the others are.
+/// The room's archive, if the client may read it: a user who could not join must not read the
+/// messages. The last value is whether the client may see the senders' real JIDs.
 fn archive(
     session: &Session,
     state: &State,
@@ -139,12 +139,12 @@ fn archive(
     Ok((jid, owner, is_moderator || shows_jids(room)))
 }
 
-/// Whether everybody can enter.
+/// Whether anyone can join.
 pub fn is_open(room: &Room) -> bool {
     room.settings.needed_password().is_none() && !room.settings.members_only && !room.is_locked
 }
 
-/// What stands in the result, if this node answers itself.
+/// `Some` with the result's payload if this node responds itself, `None` if it forwarded the IQ.
 type Payload = Result<Option<Option<Element>>, StanzaError>;
 
 async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: bool) -> Payload {
@@ -160,7 +160,7 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
             false => StanzaCondition::NotAcceptable.into(),
         });
     };
-    // The client asks whether it is still inside (XEP-0410).
+    // Self-ping: the client checks whether it is still joined (XEP-0410).
     if is_request && own == *to && payload.is_some_and(|one| one.is("ping", ns::PING)) {
         return Ok(Some(None));
     }
@@ -198,14 +198,14 @@ async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: 
     }
 }
 
-/// What the id of a request begins with if several clients share a nickname. It tells which of them has
-/// asked, and nothing else about it.
+/// The prefix of a forwarded IQ's id when several clients share a nickname. It identifies the
+/// requesting client without revealing its JID.
 fn mark(session: &Session, state: &State, room: &Jid, client: &Jid) -> String {
     let secret = session.service().room_secret(state);
     occupant_id(&secret, &room.bare, &client.to_string()) + "-"
 }
 
-/// The client that has asked for an answer, and its own id of the request.
+/// The client that an IQ response is for, and the original id of its request.
 fn asked(
     session: &Session,
     state: &State,
@@ -254,7 +254,7 @@ fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
 fn features(room: &Room) -> Vec<&'static str> {
     let settings = &room.settings;
     let one_of = |is_so: bool, yes: &'static str, no: &'static str| if is_so { yes } else { no };
-    // Who sees these asks there for what was said.
+    // Clients that see these features fetch the history from the archive.
     let archive: &[&str] = match settings.log_enabled {
         true => &[ns::ARCHIVE, ns::ARCHIVE_EXTENDED, ns::PAGES],
         false => &[],

@@ -23,7 +23,7 @@ pub fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
     retraction.chain(moderation.into_iter().flatten())
 }
 
-/// Rejects an occupant's message that imitates a moderation notice or a tombstone, and carries out a
+/// Rejects an occupant's message that imitates a moderation notice or a tombstone, and executes a
 /// retraction.
 pub async fn on_message(
     session: &Session,
@@ -62,7 +62,7 @@ fn is_reserved(element: &Element) -> bool {
     }
 }
 
-/// Carries out a moderator's request, whose payload is `<moderate/>` or `<apply-to/>`.
+/// Executes a moderator's request, whose payload is `<moderate/>` or `<apply-to/>`.
 pub async fn moderate(session: &Session, to: &Jid, payload: &Element) -> Result<(), StanzaError> {
     let (stanza_id, reason) = parse(payload)?;
     let (service, address) = (session.service(), address(to)?);
@@ -115,7 +115,7 @@ fn parse(payload: &Element) -> Result<(String, Option<String>), StanzaError> {
 }
 
 struct Moderation {
-    /// The moderator's address in the room.
+    /// The moderator's occupant JID.
     by: Jid,
     occupant_id: Element,
     reason: Option<String>,

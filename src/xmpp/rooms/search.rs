@@ -1,4 +1,4 @@
-//! Searches for rooms by words (XEP-0433).
+//! Keyword search for rooms (XEP-0433, Extended Channel Search).
 
 use std::cmp::Reverse;
 
@@ -15,11 +15,11 @@ use crate::xmpp::pages::Wanted;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaErrorType};
 
-/// How many rooms one answer lists.
+/// The maximum number of rooms in one response.
 const LISTED_MAX: usize = 100;
-/// The longest text to search for, in bytes.
+/// The maximum length of a search string, in bytes.
 const TEXT_MAX: usize = 200;
-/// How long a client has to wait if too many others search, in seconds.
+/// How long a client should wait when too many searches are running, in seconds.
 const RETRY_AFTER: u32 = 30;
 
 /// The fields of the form.
@@ -30,23 +30,23 @@ const IN_DESCRIPTION: &str = "sindescription";
 const IN_ADDRESS: &str = "sinaddress";
 const TYPES: &str = "types";
 const ORDER: &str = "key";
-/// The orders, and the only type of rooms.
+/// The sort keys, and the only supported service type.
 const BY_OCCUPANTS: &str = "{urn:xmpp:channel-search:0:order}nusers";
 const BY_ADDRESS: &str = "{urn:xmpp:channel-search:0:order}address";
 const MUC: &str = "xep-0045";
 
-/// Where a room is in a list: those with the most people come first, unless the order is another one.
+/// A room's sort key: occupant count, descending (0 when sorting by address), then name.
 type Place<'p> = (Reverse<usize>, &'p str);
 
-/// What a client asks for.
+/// A parsed search form.
 struct Asked {
     rooms: RoomSearch,
     is_by_occupants: bool,
-    /// Whether rooms like these are wanted, and not other kinds alone.
+    /// False if the client asked only for service types other than MUC.
     wants_muc: bool,
 }
 
-/// Answers the question for the form, or a form that is filled in.
+/// Returns the search form, or the results for a submitted form.
 pub async fn answer(session: &Session, to: &Jid, request: &Element) -> Answer {
     if to.node().is_some() {
         return Err(StanzaCondition::ServiceUnavailable.into());
@@ -62,7 +62,7 @@ pub async fn answer(session: &Session, to: &Jid, request: &Element) -> Answer {
     found.map_err(|error| busy(error.into()))?.map(Some)
 }
 
-/// An error that says when to try again, if that would help.
+/// Adds `retry-after` to a resource-constraint error.
 fn busy(error: StanzaError) -> StanzaError {
     match error.condition {
         StanzaCondition::ResourceConstraint => {
@@ -79,10 +79,10 @@ fn form() -> Element {
         offer("FORM_TYPE", "hidden", "", &[ns::ROOM_SEARCH_FORM], &[]),
         offer(TEXT, "text-single", "Words to search for", &[], &[]),
         switch(ALL, "List all rooms"),
-        switch(IN_NAME, "Search in names alone"),
-        switch(IN_DESCRIPTION, "Search in descriptions alone"),
-        switch(IN_ADDRESS, "Search in addresses alone"),
-        offer(TYPES, "list-multi", "Kinds of rooms", &[MUC], &[MUC]),
+        switch(IN_NAME, "Search in names only"),
+        switch(IN_DESCRIPTION, "Search in descriptions only"),
+        switch(IN_ADDRESS, "Search in addresses only"),
+        offer(TYPES, "list-multi", "Service types", &[MUC], &[MUC]),
         offer(
             ORDER,
             "list-single",
@@ -95,7 +95,7 @@ fn form() -> Element {
     Element::new("search", ns::ROOM_SEARCH).with_child(form.with_children(fields))
 }
 
-/// Reads a form. Who does not say where to search wants to search everywhere.
+/// Parses a search form. If no fields to search in are selected, all are searched.
 fn read(form: Submitted) -> Result<Asked, StanzaError> {
     let has = |name| form.first(name).map_or(Ok(false), |value| is_true(&value));
     let (text, wants_all) = (form.first(TEXT), has(ALL)?);
@@ -104,11 +104,11 @@ fn read(form: Submitted) -> Result<Asked, StanzaError> {
         None if !wants_all => {
             let error = wrong(StanzaCondition::BadRequest, "no-search-conditions");
             let error = error.with_type(StanzaErrorType::Cancel);
-            return Err(error.with_text("say which words to search for"));
+            return Err(error.with_text("no search terms were given"));
         }
         Some(text) if text.len() > TEXT_MAX => {
             let error = wrong(StanzaCondition::BadRequest, "invalid-search-terms");
-            return Err(error.with_text(format!("a search has {TEXT_MAX} bytes at most")));
+            return Err(error.with_text(format!("the search string is longer than {TEXT_MAX} bytes")));
         }
         _ => {}
     }
@@ -142,13 +142,13 @@ fn wrong(condition: StanzaCondition, detail: &'static str) -> StanzaError {
     StanzaError::new(condition).with_detail(Element::new(detail, ns::ROOM_SEARCH_ERRORS))
 }
 
-/// Words and all rooms are wanted.
+/// The error for a form that sets both `q` and `all`.
 fn conflict() -> StanzaError {
     let names = [ALL, TEXT].map(|name| Element::new("var", ns::ROOM_SEARCH_ERRORS).with_text(name));
     let detail = Element::new("conflicting-fields", ns::ROOM_SEARCH_ERRORS).with_children(names);
     StanzaError::new(StanzaCondition::BadRequest)
         .with_detail(detail)
-        .with_text("a search is for words or for all rooms")
+        .with_text("the fields q and all cannot be combined")
 }
 
 impl Asked {
@@ -170,7 +170,7 @@ impl Asked {
     }
 }
 
-/// Reads the id of an item, as [`Asked::page`] writes it.
+/// Parses a result set id, as written by [`Asked::page`].
 fn place(id: &str) -> Option<Place<'_>> {
     let (rank, name) = id.split_once(' ')?;
     Some((Reverse(rank.parse().ok()?), name))

@@ -1,4 +1,4 @@
-//! The vCard of a room, which has its picture (XEP-0486).
+//! Room vCards, which hold the room's avatar (XEP-0486).
 
 use super::address;
 use crate::actions::pubsub::pictures_of;
@@ -10,7 +10,7 @@ use crate::xmpp::ns;
 use crate::xmpp::session::Session;
 use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 
-/// Answers whoever knows the address. A room that has no vCard has an empty one.
+/// Returns the vCard to anyone who knows the room's JID, or an empty vCard if there is none.
 pub async fn get(session: &Session, state: &State, to: &Jid) -> Answer {
     let address = address(to)?;
     let room = state.rooms.get(&address.service, &address.room);
@@ -30,7 +30,7 @@ pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), Sta
     Ok(service.set_room_vcard(address(to)?, by, text).await?)
 }
 
-/// The field with the SHA-1 of the picture, among the facts about a room.
+/// The avatar hash (SHA-1) field of the room's disco#info form.
 pub fn pictures(state: &State, address: &Address) -> Option<Element> {
     let value = |digest: &str| Element::new("value", ns::DATA).with_text(digest);
     let mut values = pictures_of(state, address).map(value).peekable();

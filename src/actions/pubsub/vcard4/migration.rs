@@ -26,7 +26,7 @@ pub fn start_migration(service: &Arc<Service>) {
         drop(state);
         for user in owners {
             match service.merge_into_legacy(&user).await {
-                // The user has saved the profile meanwhile, or is gone.
+                // The user has saved the profile in the meantime, or was deleted.
                 Ok(()) | Err(ServiceError::Refused(_)) => {}
                 Err(ServiceError::TooLarge) => {
                     tracing::warn!(%user, "a vCard4 is too large to be copied to vcard-temp");

@@ -15,11 +15,11 @@ use crate::state::vcards::{Command as Vcard, SplitVcard};
 use crate::state::{Command, Refusal, State};
 use crate::stream::Element;
 
-/// How often a write is tried when another one changes the same profile concurrently.
+/// The maximum number of attempts when another write changes the same profile concurrently.
 const ATTEMPTS: usize = 5;
 
-/// Adds to a vcard-temp write what it means for the stored vCard4 item: fields that it removes or
-/// replaces leave the item too, and a deletion empties the node.
+/// Extends a vcard-temp write to the stored vCard4 item: fields that it removes or replaces are
+/// removed from the item too, and a deletion empties the node.
 pub fn prune_item(state: &State, stored: Option<&Published>, write: &mut SplitVcard) {
     let (Some(stored), true) = (stored, is_on(state)) else {
         return;
@@ -103,7 +103,7 @@ impl Service {
     /// LDAP stay.
     ///
     /// # Errors
-    /// The cluster cannot answer.
+    /// The cluster is unavailable.
     pub async fn clear_shared_fields(
         &self,
         caller: &Caller,
@@ -128,7 +128,7 @@ impl Service {
     /// and a configuration.
     ///
     /// # Errors
-    /// The user has too many nodes, or the cluster cannot answer.
+    /// The user has too many nodes, or the cluster is unavailable.
     pub async fn create_vcard4_node(&self, user: &Localpart) -> Result<(), ServiceError> {
         let address = address(user);
         let creation = Creation {

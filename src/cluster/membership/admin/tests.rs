@@ -1,4 +1,5 @@
-//! What a leader must not do: change a membership that it is not sure of, or two things at a time.
+//! Tests that the leader changes the membership only when its view is authoritative, and one change
+//! at a time.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,13 +14,13 @@ use crate::raft::PeerAddresses;
 use crate::wire::cluster::HeartbeatRequest;
 
 const ME: NodeId = 1;
-/// The index of every blank entry.
+/// The index of every no-op entry.
 const BLANK: u64 = 9;
-/// It leads since zero.
+/// The fixed current time. The node has been the leader since zero.
 const NOW: Duration = Duration::from_secs(100);
 
-/// A leader's seat among members that agree to everything, and what was done there. Its time is
-/// short.
+/// A mock Raft group in which this node is the leader and every operation succeeds. It records the
+/// operations, and shortens timeouts.
 #[derive(Clone)]
 struct Agreeing(Arc<Inner>);
 
@@ -29,9 +30,9 @@ struct Inner {
     listed: Mutex<Vec<GroupMember>>,
     peer_addresses: PeerAddresses,
     done: Mutex<Vec<String>>,
-    /// One permit for each blank entry that may be written.
+    /// One permit for each no-op entry that may be written.
     blanks: Semaphore,
-    /// What happens while the leader waits a moment for the first time.
+    /// A hook that runs during the leader's first backoff.
     meanwhile: Mutex<Option<Box<dyn FnOnce() + Send>>>,
 }
 
@@ -215,7 +216,7 @@ fn newcomer() -> Applicant {
     }
 }
 
-/// A seat, and its leader, who has heard of itself that it reads formats up to 2.
+/// A mock group and its leader, whose own heartbeat says that it reads formats up to 2.
 fn leader() -> (Agreeing, MembershipAdmin<Agreeing>) {
     let (seat, heartbeats) = (Agreeing::new(), HeartbeatTable::default());
     heartbeats.leads_since(seat.raft_status().term, Duration::ZERO);
@@ -297,14 +298,15 @@ fn voters(seat: &Agreeing, numbers: &[u64]) {
     *seat.0.listed.lock().unwrap() = numbers.iter().map(voter).collect();
 }
 
-/// The change would need those who are silent, and nothing could be decided until they are back.
+/// The change would need the unreachable voters, and nothing could be committed until they are
+/// back.
 #[tokio::test]
 async fn a_voter_is_not_removed_if_too_few_others_answer() {
     let (seat, leader) = leader();
     voters(&seat, &[ME, 2, 3]);
     let undone = leader.remove_node(3).await;
     assert!(
-        matches!(&undone, Err(AdminError::NotNow(why)) if why.ends_with("silent: [2]")),
+        matches!(&undone, Err(AdminError::NotNow(why)) if why.ends_with("unreachable: [2]")),
         "{undone:?}"
     );
     assert_eq!(seat.done(), [""; 0]);
@@ -341,7 +343,7 @@ async fn a_member_of_a_full_cluster_can_change_its_address() {
     assert_eq!(seat.done(), ["change"]);
 }
 
-/// Whoever runs on a copy of its data would be spoken to in its place.
+/// Otherwise a process on a copy of the member's data would receive its traffic.
 #[tokio::test]
 async fn another_process_cannot_take_the_address_of_a_live_member() {
     let (seat, leader) = leader();

@@ -15,7 +15,7 @@ fn planner() -> Planner {
     })
 }
 
-/// Node 1 leads since second 100, and everybody was heard of just now.
+/// Node 1 has been the leader since second 100, and every member has just sent a heartbeat.
 fn view(voters: NodeId, learners: NodeId) -> ClusterView {
     let heartbeat = Heartbeat {
         at: SECOND * 200,
@@ -225,7 +225,7 @@ fn a_format_is_raised_once_every_member_reads_it() {
     assert_eq!(
         planner().next_action(&seen),
         None,
-        "who is not heard of may be an old one"
+        "a member without a heartbeat may run an older release"
     );
 }
 
@@ -255,7 +255,7 @@ fn leadership_is_transferred_to_a_healthy_senior_but_not_too_often() {
     let mut ill = at(305);
     heard(&mut ill, 2, 3);
     assert_eq!(planner.next_action(&ill), None);
-    assert_eq!(planner.well, None, "it has to be well for a while again");
+    assert_eq!(planner.well, None, "the healthy period starts over");
     let draining = |second| {
         let mut seen = at(second);
         seen.members[1].heartbeat = seen.members[1].heartbeat.take().map(|heartbeat| Heartbeat {

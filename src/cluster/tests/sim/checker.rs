@@ -13,15 +13,15 @@ use super::types::{Entry, LogId, now};
 use crate::state::nodes::Command as Nodes;
 use crate::state::{Command, LogEntry, Outcome, Reply, RequestId, State, properties};
 
-/// How many entries apart checksums are taken. A checksum reads the whole state.
+/// The number of entries between checksums. A checksum reads the whole state.
 const SUMMED: u64 = 128;
 
-/// What the first node that applied an entry found there.
+/// An entry and its results, as recorded by the first node that applied it.
 struct Applied {
     id: LogId,
     payload: Bytes,
     outcome: Outcome,
-    /// The incarnations that are up, the senior first.
+    /// The incarnations that are up, in order of seniority.
     up: Vec<(Uuid, u64)>,
     sum: Option<[u8; 32]>,
 }
@@ -47,16 +47,16 @@ struct History {
     /// Nodes that are being removed, with their hosts. They may be declared down while they serve,
     /// and need not read newer formats.
     leaving: BTreeMap<Uuid, usize>,
-    /// An answer to a request that begins now must include this index.
+    /// The response to a request that starts now must reflect this index.
     min_index: u64,
-    /// Declarations that a node is down, proposed while it served.
+    /// `Down` commands that were proposed while the node was still serving, with its host.
     served: HashMap<RequestId, usize>,
     violations: Vec<String>,
     trace: Option<Vec<String>>,
     counts: BTreeMap<&'static str, u64>,
 }
 
-/// See the module. Clones are handles to the same one.
+/// The invariant checker. Clones share the same history.
 #[derive(Clone)]
 pub struct Checker(Arc<Mutex<History>>);
 
@@ -86,14 +86,14 @@ impl Checker {
             fact.up != up || fact.sum.is_some_and(|sum| sum != state.checksum())
         }) {
             history.report(format!(
-                "host {host} took another state of {} from a snapshot",
+                "host {host} restored a different state at {} from a snapshot",
                 state.index
             ));
         }
     }
 
-    /// A node is about to write to the log. If it declares a node down, that node must not serve
-    /// any more when the entry takes effect.
+    /// A node is about to write to the log. If it declares a node down, that node must have stopped
+    /// serving when the entry takes effect.
     pub fn proposed(&self, net: &Net, payload: &Bytes) {
         let proposal = LogEntry::decode(payload).unwrap().proposal;
         let Command::Nodes(Nodes::Down { node, incarnation }) = proposal.command else {
@@ -123,17 +123,17 @@ impl Checker {
         });
         history.trace(|| {
             format!(
-                "the fence of {host} is {}",
-                if open { "open" } else { "closed" }
+                "the lease of {host} is {}",
+                if open { "valid" } else { "expired" }
             )
         });
     }
 
-    /// A node stands for election because the leader does not answer.
+    /// A node campaigns because the leader does not respond.
     pub fn stands(&self, host: usize) {
         let mut history = self.history();
         history.count("campaigns");
-        history.trace(|| format!("{host} stands"));
+        history.trace(|| format!("{host} campaigns"));
     }
 
     /// A leadership transfer begins.
@@ -152,11 +152,11 @@ impl Checker {
             .insert(number, node)
             .is_some_and(|other| other != node)
         {
-            history.report(format!("the number {number} is given twice"));
+            history.report(format!("node id {number} was assigned twice"));
         }
     }
 
-    /// Notes whether the release of this host reads only format 1.
+    /// Records whether the release on this host reads only format 1.
     pub fn reads_only_1(&self, host: usize, only: bool) {
         let mut history = self.history();
         history.trace(|| format!("{host} reads only format 1: {only}"));
@@ -172,12 +172,12 @@ impl Checker {
         self.history().leaving.insert(node, host);
     }
 
-    /// The removal is over: the node has stayed, or its host was wiped.
+    /// The removal has finished: the node has stayed, or its host was wiped.
     pub fn left(&self, node: Uuid) {
         self.history().leaving.remove(&node);
     }
 
-    /// A node has written to the log that its process ends.
+    /// A node has written to the log that its process is stopping.
     pub fn announced_stop(&self, host: usize, incarnation: (Uuid, u64)) {
         let mut history = self.history();
         history.count("announced stops");
@@ -186,7 +186,7 @@ impl Checker {
             .last_key_value()
             .is_some_and(|(_, fact)| fact.up.contains(&incarnation))
         {
-            history.report(format!("{host} has left, and is up"));
+            history.report(format!("{host} announced its stop but is still up"));
         }
     }
 
@@ -202,24 +202,24 @@ impl Checker {
             .copied()
     }
 
-    /// The index that a request which begins now must see.
+    /// The index that a request starting now must observe.
     pub fn min_index(&self) -> u64 {
         self.history().min_index
     }
 
-    /// A write was answered. It began when the smallest valid index was `min_index`.
+    /// A write has completed. `min_index` is the value of [`Checker::min_index`] when it started.
     pub fn answered(&self, id: RequestId, min_index: u64, outcome: &Outcome) {
         let mut history = self.history();
         history.count("writes answered");
         let Some(executed) = history.executed.get(&id) else {
-            return history.report(format!("{} is answered and nowhere executed out", id.0));
+            return history.report(format!("{} was acknowledged but never executed", id.0));
         };
         let (index, same) = (executed.index, executed.outcome == *outcome);
         history.min_index = history.min_index.max(index);
         history.trace(|| format!("answered: {index}"));
         if index <= min_index {
             history.report(format!(
-                "a write that began after {min_index} is executed out at {index}"
+                "a write that began after {min_index} was executed at {index}"
             ));
         }
         if !same {
@@ -227,7 +227,8 @@ impl Checker {
         }
     }
 
-    /// A read has returned this state. It began when the smallest valid index was `min_index`.
+    /// A read has returned this state. `min_index` is the value of [`Checker::min_index`] when it
+    /// started.
     pub fn read(&self, min_index: u64, state: &State) {
         let mut history = self.history();
         history.count("reads answered");
@@ -235,7 +236,7 @@ impl Checker {
         history.min_index = history.min_index.max(state.index);
         if state.index < min_index {
             history.report(format!(
-                "a read that began after {min_index} is of {}",
+                "a read that began after {min_index} returned the state at {}",
                 state.index
             ));
         }
@@ -336,7 +337,7 @@ impl History {
                         "the committed log",
                     ),
                     (first.outcome != fact.outcome, "the outcome"),
-                    (first.up != fact.up, "who is up, or the senior,"),
+                    (first.up != fact.up, "the list of live nodes"),
                     (first.sum != fact.sum, "the state"),
                 ];
                 let differ: Vec<_> = differs

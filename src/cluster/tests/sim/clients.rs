@@ -1,4 +1,4 @@
-//! Clients that read and write at random nodes. They retry under the same id when no answer comes.
+//! Clients that read and write at random nodes. On a timeout they retry with the same request id.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ use crate::state::{
     users,
 };
 
-/// How long a client waits for one answer.
+/// How long a client waits for one response.
 const PATIENCE: Duration = Duration::from_secs(5);
 /// How long it retries.
 const PERSISTENCE: Duration = Duration::from_secs(40);
@@ -73,7 +73,7 @@ impl Client {
             .await;
     }
 
-    /// The name is unique, so every answer but success is an error.
+    /// Creates a user. The name is unique, so any outcome other than success is a violation.
     async fn create(&self) {
         let given = format!("u{}", self.rng.draw());
         let username = Localpart::parse(&given).unwrap();
@@ -113,7 +113,7 @@ impl Client {
             .await;
     }
 
-    /// Declares an incarnation down that has ended already, as a node that stops slowly may do.
+    /// Declares an incarnation down that has already ended, as a node that stops slowly may do.
     async fn end_again(&self) {
         if let Some((node, incarnation)) = self.checker.ended() {
             self.write(Command::Nodes(nodes::Command::Down { node, incarnation }))
@@ -121,7 +121,7 @@ impl Client {
         }
     }
 
-    /// Writes at one node, then at others until there is an answer. `None` if none comes.
+    /// Writes at random nodes until one responds. `None` if none does in time.
     pub async fn write(&self, command: Command) -> Option<Outcome> {
         let (min_index, until, id) = (
             self.checker.min_index(),
@@ -175,7 +175,7 @@ impl Client {
         }
     }
 
-    /// Reads at this node. Returns whether it answered.
+    /// Reads at this node. Returns whether the read succeeded.
     pub async fn read(&self, server: &Arc<Server>) -> bool {
         let min_index = self.checker.min_index();
         match linearizable(Arc::clone(server)).await {
@@ -191,7 +191,7 @@ impl Client {
     }
 }
 
-/// Waits for the answer of a server that may die or be paused.
+/// Proposes at a server that may die or be paused meanwhile.
 async fn propose(server: Arc<Server>, proposal: Proposal) -> Option<Result<Outcome, Unavailable>> {
     attended(&server, server.proposer.propose(proposal)).await
 }
@@ -205,7 +205,7 @@ async fn attended<T: Send>(server: &Server, work: impl Future<Output = T> + Send
     let served = async {
         process.running.until(true).await;
         let done = work.await;
-        process.until(process.now()).await; // stopped in the meantime: it answers later
+        process.until(process.now()).await; // if paused meanwhile, it responds after resuming
         done
     };
     let served = SimRuntime::timeout(PATIENCE, served);

@@ -20,7 +20,7 @@ use super::types::{Entry, LogId, Types, Vote};
 
 /// How long a sync takes, in milliseconds.
 const SYNC: std::ops::Range<u64> = 0..3;
-/// The same on a slow disk.
+/// The sync time of a slow disk.
 const SLOW: std::ops::Range<u64> = 50..700;
 
 #[derive(Clone, Default)]
@@ -56,7 +56,7 @@ struct DiskState {
     slow: bool,
 }
 
-/// See the module. Clones are handles to the same one.
+/// A simulated disk. Clones share the same contents.
 #[derive(Clone)]
 pub struct Disk {
     state: Arc<Mutex<DiskState>>,
@@ -145,7 +145,7 @@ impl Disk {
 }
 
 fn crashed() -> io::Error {
-    io::Error::other("this boot is over")
+    io::Error::other("the process has crashed")
 }
 
 impl LogStore {

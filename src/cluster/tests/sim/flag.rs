@@ -1,12 +1,11 @@
-//! A boolean that tasks can wait for. Tasks wake in the order in which they came, so that every run
-//! is the same.
+//! A boolean that tasks can wait for. Tasks wake in FIFO order, which keeps runs deterministic.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::Notify;
 
-/// Clones are handles to the same one.
+/// An awaitable boolean. Clones share the same value.
 #[derive(Clone)]
 pub struct Flag {
     on: Arc<AtomicBool>,

@@ -1,4 +1,4 @@
-//! openraft's network over the simulated one.
+//! Implements openraft's network traits on the simulated network.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -20,7 +20,8 @@ use crate::raft::{Address, NodeId, PeerAddresses};
 
 type Error = RPCError<Types>;
 
-/// The limit for a call. A snapshot may take longer, but a dead connection is noticed.
+/// The timeout for sending a snapshot. It is longer than for other calls, but still detects a dead
+/// connection.
 const SNAPSHOT: Duration = Duration::from_secs(10);
 
 /// Creates a link to each node.
@@ -56,7 +57,7 @@ fn unreachable() -> Unreachable<Types> {
 }
 
 impl Link {
-    /// Calls another node. A node that has stopped counts as one that does not answer.
+    /// Calls another node. A node whose Raft has stopped counts as unreachable.
     async fn call<T, E, W, F>(&self, limit: Duration, work: W) -> Result<T, Error>
     where
         T: Send + 'static,

@@ -37,7 +37,7 @@ pub struct Parts {
     pub checker: Checker,
 }
 
-/// See the module.
+/// The Raft state machine of a simulated node.
 pub struct Machine {
     parts: Parts,
     state: State,

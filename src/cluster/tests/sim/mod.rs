@@ -1,7 +1,7 @@
 //! A deterministic simulation of whole clusters.
 //!
-//! The real cluster code and the real state run over real Raft. Time, random numbers, disks and the
-//! network are simulated. So a rare fault shows within seconds, and its seed repeats it.
+//! The real cluster code and the real state run on real Raft. Time, randomness, disks and the
+//! network are simulated, so a rare fault shows up within seconds and its seed reproduces it.
 //!
 //! ```text
 //! simulation   runs many seeds                   run        one simulation: plan, faults, final checks
@@ -13,8 +13,8 @@
 //! net, link    calls that get lost or come late  rng, flag  helpers
 //! ```
 //!
-//! All of it runs on one thread in virtual time. So nothing here may use threads, or the clock, the
-//! network or the tasks of tokio.
+//! Everything runs on one thread in virtual time, so nothing here may use threads, or tokio's
+//! clock, network or tasks.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod checker;

@@ -1,4 +1,4 @@
-//! Injects faults at random, like the nemesis of Jepsen, and repairs everything in the end.
+//! Injects random faults, like Jepsen's nemesis, and heals all of them at the end.
 
 use std::time::Duration;
 
@@ -16,10 +16,10 @@ const TROUBLE: std::ops::Range<u64> = 300..13_000;
 const QUIET: std::ops::Range<u64> = 0..9_000;
 /// How long a node is down after a graceful stop.
 const AWAY: std::ops::Range<u64> = 0..5_000;
-/// A pause that is long enough for leadership to follow the senior.
+/// A pause that is long enough for leadership to move to the senior member.
 const LULL: std::ops::Range<u64> = 12_000..25_000;
 
-/// Injects faults until this time, then repairs everything.
+/// Injects faults until this time, then heals all of them.
 pub async fn run(world: World, until: Duration) {
     while now() < until && !world.checker.has_violations() {
         trouble(&world).await;
@@ -140,7 +140,7 @@ fn split(world: &World, hosts: &[usize], bridge: Option<usize>) {
         .collect();
     world
         .checker
-        .trace(format!("{left:?} are cut off but for {bridge:?}"));
+        .trace(format!("{left:?} are partitioned, bridge: {bridge:?}"));
     world.checker.count(if bridge.is_some() {
         "bridges"
     } else {

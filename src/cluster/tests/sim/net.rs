@@ -18,10 +18,11 @@ use crate::raft::NodeId;
 
 /// The latency of a message, in milliseconds.
 const TRAVEL: std::ops::Range<u64> = 0..2;
-/// The same on a slow link.
+/// The latency of a delayed message.
 const DETOUR: std::ops::Range<u64> = 5..400;
 
-/// The faults of one direction of a link. Numbers mean "one message in so many"; 0 is none.
+/// The faults of one direction of a link. A number n affects one in n messages; 0 disables the
+/// fault.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
     /// Drops every message silently.
@@ -36,11 +37,11 @@ struct LinkTable {
     faults: HashMap<(usize, usize), Faults>,
     /// The server that runs on each host.
     servers: HashMap<usize, Arc<Server>>,
-    /// The host where each node was last.
+    /// The host on which each node last ran.
     homes: HashMap<NodeId, usize>,
 }
 
-/// See the module. Clones are handles to the same one.
+/// The simulated network. Clones share the same state.
 #[derive(Clone)]
 pub struct Net {
     links: Arc<Mutex<LinkTable>>,
@@ -59,7 +60,7 @@ impl Net {
         self.links.lock().unwrap()
     }
 
-    /// Delivers calls for its host to this server from now on.
+    /// Routes calls for the server's host to this server.
     pub fn answer(&self, server: &Arc<Server>) {
         let mut links = self.links();
         links
@@ -73,8 +74,8 @@ impl Net {
         self.links().servers.remove(&host)
     }
 
-    /// Whether the last host of this node refuses connections. It may wait for ever, so set a
-    /// limit.
+    /// Whether the last host of this node refuses connections. It may never return, so apply a
+    /// timeout.
     pub async fn refuses_connections(&self, from: usize, node: NodeId) -> bool {
         let Some(home) = self.links().homes.get(&node).copied() else {
             return false;
@@ -163,7 +164,7 @@ impl Net {
     }
 
     /// Calls a function on another host. `None` if no server runs there, or if it dies meanwhile.
-    /// It may wait for ever, so set a limit.
+    /// It may never return, so apply a timeout.
     pub async fn call<T, W, F>(&self, from: usize, to: usize, work: W) -> Option<T>
     where
         T: Send + 'static,
@@ -189,7 +190,7 @@ impl Net {
         Some(answer)
     }
 
-    /// The same with a limit.
+    /// Like [`Net::call`], with a timeout.
     pub async fn call_within<T, W, F>(
         &self,
         limit: Duration,

@@ -1,5 +1,5 @@
-//! An operator who removes nodes for good while faults happen. Their hosts join again with empty
-//! disks.
+//! A simulated operator who permanently removes nodes while faults are injected. Their hosts rejoin
+//! with empty disks.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::raft::NodeId;
 
 /// The pause before the operator tries again, in milliseconds.
 const PAUSE: std::ops::Range<u64> = 100..1500;
-/// How long a removed node may run on before its disk is wiped.
+/// How long a removed node may keep running before its disk is wiped.
 const LEFT: std::ops::Range<u64> = 0..9_000;
 
 /// Removes nodes one after another.
@@ -47,17 +47,17 @@ pub async fn run(world: World, times: u64) {
     }
 }
 
-/// Asks leaders until the result is known. Returns whether the node was removed.
+/// Sends the removal to leaders until the outcome is known. Returns whether the node was removed.
 async fn remove_node(world: &World, node: NodeId) -> bool {
     while !world.checker.has_violations() {
         let leads = |server: &Arc<Server>| server.process.leader() == Some(server.process.id);
-        // A node may believe that it leads although another one does.
+        // A node may believe that it is the leader although it has been deposed.
         let leaders: Vec<_> = world.net.all().into_iter().filter(leads).collect();
         if !leaders.is_empty() {
             let server = world.rng.pick(&leaders);
             world
                 .checker
-                .trace(format!("node {node} is to be taken out"));
+                .trace(format!("removing node {node}"));
             match server.remove_node(node).await {
                 Some(Ok(())) => {
                     world.checker.count("removals");

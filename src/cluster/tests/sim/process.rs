@@ -35,9 +35,9 @@ use crate::raft::{
 };
 use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 
-/// The longest [`RaftClient::backoff`].
+/// The maximum wait in [`RaftClient::backoff`].
 const BACKOFF: Duration = Duration::from_millis(25);
-/// How long the leader may take to ask a majority.
+/// The timeout for short RPCs, which includes the leader's round trip to a quorum.
 const CONFIRMING: Duration = Duration::from_secs(2);
 /// How long a membership change may take.
 const ACTING: Duration = Duration::from_secs(15);
@@ -46,7 +46,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(4);
 /// The cluster id of every simulation.
 pub const CLUSTER: Uuid = Uuid::from_u128(0xC105);
 
-/// See the module. Clones are handles to the same one.
+/// A simulated process. Clones share the same state.
 #[derive(Clone)]
 pub struct Process {
     inner: Arc<Inner>,
@@ -63,7 +63,7 @@ pub struct Inner {
     pub running: Flag,
     /// False once it stops gracefully (SIGTERM).
     pub staying: Flag,
-    /// When its majority lease ends.
+    /// When its majority lease expires.
     lease_end: Mutex<Duration>,
     /// Whether the lease is known to be valid.
     lease: Flag,
@@ -148,7 +148,7 @@ impl Process {
         }));
     }
 
-    /// The same, until the process stops gracefully.
+    /// Like `spawn`, but the task also ends when the process stops gracefully.
     pub fn spawn_while_staying(&self, work: impl Future<Output = ()> + Send + 'static) {
         let staying = self.staying.clone();
         self.spawn(async move {
@@ -165,7 +165,7 @@ impl Process {
         now() < *self.lease_end.lock().unwrap()
     }
 
-    /// Follows the addresses in Raft's membership.
+    /// Keeps the peer addresses in sync with the Raft membership.
     pub async fn follow(self) {
         let mut metrics = self.raft().server_metrics();
         loop {
@@ -208,8 +208,9 @@ impl Process {
             .eq([self.id])
     }
 
-    /// What a single voter has applied by the time it serves. A real one waits for recovery when it starts,
-    /// since its log can have acknowledged entries beyond the commit index on its disk.
+    /// The index that a single voter must have applied before it serves. A real one waits for
+    /// recovery at startup, since its log can hold acknowledged entries beyond the commit index on
+    /// its disk.
     fn recovered(&self) -> u64 {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
@@ -227,8 +228,7 @@ impl Process {
         }
     }
 
-    /// Calls a function at the leader. `None` if another node leads meanwhile, or if there is no
-    /// answer.
+    /// Calls a function on the leader. `None` if the leader changes meanwhile or does not respond.
     async fn at_leader<T, W, F>(&self, leader: NodeId, limit: Duration, work: W) -> Option<T>
     where
         T: Send + 'static,
@@ -440,7 +440,7 @@ impl RaftMember for Process {
         let for_now = |why: &str| HeartbeatError::Temporary(why.to_owned());
         answer
             .ok_or_else(|| for_now("no answer"))??
-            .ok_or_else(|| for_now("not sure to lead"))
+            .ok_or_else(|| for_now("leadership not confirmed"))
     }
 
     async fn ping(&self, node: NodeId) -> Result<(), io::ErrorKind> {
@@ -458,12 +458,12 @@ impl RaftMember for Process {
     }
 
     async fn join(&self, member: NodeId, request: JoinRequest) -> Result<JoinResponse, String> {
-        let host = self.host_of(member).ok_or("nobody is there")?;
+        let host = self.host_of(member).ok_or("unknown host")?;
         self.join_at(host, request).await
     }
 
     async fn join_via(&self, at: &str, request: JoinRequest) -> Result<JoinResponse, String> {
-        self.join_at(self.net.host_named(at).ok_or("nobody is there")?, request)
+        self.join_at(self.net.host_named(at).ok_or("unknown host")?, request)
             .await
     }
 }

@@ -19,9 +19,10 @@ use crate::cluster::membership::plan::{Timeouts, VOTERS};
 use crate::cluster::raft_group::{RaftClient, RaftMember};
 use crate::state::{Command, properties};
 
-/// The limit for a cluster to recover after the last fault.
+/// How long the cluster may take to recover after the last fault.
 const RECOVERY: Duration = Duration::from_secs(90);
-/// The limit for leadership to follow the senior. Transfers that fail are tried again ever later.
+/// How long leadership may take to move to the senior member. Failed transfers are retried with
+/// exponential backoff.
 const SENIORITY: Duration = Duration::from_secs(1200);
 
 /// Which nodes read only format 1, as an older release does.
@@ -151,8 +152,8 @@ async fn run(rng: Rng, checker: Checker) {
     settle(&world, &client).await;
 }
 
-/// Starts three nodes that form the cluster, and later ones that join. Returns how many there must
-/// be in the end.
+/// Starts three nodes that form the cluster, and others that join later. Returns the total number
+/// of hosts.
 async fn form(world: &World, plan: &Plan) -> usize {
     let later = if plan.formats == Formats::OldComes {
         plan.later.max(1)
@@ -195,7 +196,7 @@ async fn recover(world: &World, hosts: usize) {
             return;
         }
         if now() > until {
-            return world.checker.report(format!("not well again: {why}"));
+            return world.checker.report(format!("the cluster did not recover: {why}"));
         }
         SimRuntime::sleep(Duration::from_millis(200)).await;
     }
@@ -206,7 +207,7 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
     let refused = world.hosts().iter().filter(|host| host.refused).count();
     let there = hosts - refused;
     if all.len() != there {
-        return Err(format!("{} of {there} nodes are there", all.len()));
+        return Err(format!("{} of {there} nodes are running", all.len()));
     }
     let leader = all[0].process.leader();
     for server in &all {
@@ -226,12 +227,12 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
         if let Some(why) = &*process.stopped.borrow() {
             world
                 .checker
-                .report(format!("{} is told: {why}", process.host));
+                .report(format!("{} was stopped: {why}", process.host));
         }
         let faults = [
             (
                 leader.is_none() || process.leader() != leader,
-                "does not know who leads",
+                "does not agree on the leader",
             ),
             (!process.serves(), "does not serve"),
             (!announced, "is not announced"),
@@ -239,10 +240,10 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
                 process.members().len() != there,
                 "does not know all members",
             ),
-            (voters != there.min(VOTERS), "does not see all votes"),
+            (voters != there.min(VOTERS), "does not see all voters"),
             (
                 process.views.load().nodes.len() != there,
-                "does not see all up",
+                "does not see all nodes as up",
             ),
             (
                 process.views.load().sessions.orphaned().is_some(),
@@ -250,7 +251,7 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
             ),
             (
                 process.applied() != all[0].process.applied(),
-                "has not applied all",
+                "has not applied all entries",
             ),
         ];
         if let Some((_, what)) = faults.iter().find(|(fault, _)| *fault) {
@@ -260,7 +261,8 @@ fn is_well(world: &World, hosts: usize) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that every node answers, that all states are equal, and sometimes that the senior leads.
+/// Checks that every node serves reads, that all states are equal and, for some seeds, that the
+/// senior member becomes the leader.
 async fn settle(world: &World, client: &Client) {
     if world.checker.has_violations() {
         return;
@@ -273,7 +275,7 @@ async fn settle(world: &World, client: &Client) {
             if now() > until {
                 return world
                     .checker
-                    .report(format!("{} does not read", server.process.host));
+                    .report(format!("{} does not serve reads", server.process.host));
             }
             SimRuntime::sleep(Duration::from_millis(100)).await;
         }
@@ -297,7 +299,7 @@ async fn compare(world: &World) {
     let applied = |server: &Arc<Server>| server.process.applied();
     while all.iter().any(|server| applied(server) != applied(&all[0])) {
         if now() > until {
-            return world.checker.report("not all is applied everywhere");
+            return world.checker.report("the applied indexes did not converge");
         }
         SimRuntime::sleep(Duration::from_millis(50)).await;
     }
@@ -317,7 +319,7 @@ async fn compare(world: &World) {
     }
 }
 
-/// Waits until the senior leads.
+/// Waits until the senior member is the leader.
 async fn follow(world: &World) {
     let until = now() + SENIORITY;
     let follows = |server: &Arc<Server>| {

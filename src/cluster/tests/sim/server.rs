@@ -23,7 +23,7 @@ use crate::cluster::{Proposer, Reads};
 use crate::raft::{FOUNDER, NodeId};
 use crate::wire::cluster::{JoinRequest, JoinResponse};
 
-/// The seeds that a node asks when it knows no other address.
+/// The seeds that a node contacts when it knows no other address.
 const SEEDS: [&str; 3] = ["h0", "h1", "h2"];
 /// How long a membership change may take.
 const ACTING: Duration = Duration::from_secs(15);
@@ -32,7 +32,7 @@ pub struct Server {
     pub process: Process,
     pub proposer: Proposer<Process>,
     pub reads: Reads<Process>,
-    /// Where others reach it.
+    /// The address at which other nodes reach it.
     pub advertise: String,
     admin: MembershipAdmin<Process>,
 }
@@ -43,14 +43,14 @@ pub struct Setup {
     /// How long a majority lease is valid.
     pub fence_after: Duration,
     pub timeouts: Timeouts,
-    /// A snapshot is taken after so many entries.
+    /// The number of log entries between snapshots.
     pub snapshot_after: u64,
     /// How many entries before a snapshot are kept.
     pub kept: u64,
 }
 
 impl Setup {
-    /// The settings of production, except that entries trigger snapshots.
+    /// The production settings, except that snapshots are triggered by entry count.
     fn raft(&self) -> Config {
         let config = crate::raft::settings(&CLUSTER.to_string()).unwrap();
         Config {
@@ -146,7 +146,7 @@ impl Server {
     /// Creates the cluster, unless it exists.
     pub async fn found(&self, address: crate::raft::Address) {
         let first = std::collections::BTreeMap::from([(FOUNDER, address.node())]);
-        let _ = self.process.raft().initialize(first).await; // once
+        let _ = self.process.raft().initialize(first).await; // fails if already initialized
     }
 
     /// Stops the process gracefully, as SIGTERM does. It may die meanwhile.
@@ -194,7 +194,7 @@ impl Server {
         ));
     }
 
-    /// Answers a join request, as [`crate::cluster::ClusterService`] does.
+    /// Handles a join request, as [`crate::cluster::ClusterService`] does.
     pub async fn join_here(self: Arc<Self>, request: JoinRequest) -> Result<JoinResponse, String> {
         let process = &self.process;
         process
@@ -207,7 +207,7 @@ impl Server {
                 .await
                 .map_err(|undone| undone.to_string()),
             Some(leader) if !request.forwarded => {
-                let host = process.host_of(leader).ok_or("nobody is there")?;
+                let host = process.host_of(leader).ok_or("unknown host")?;
                 let request = JoinRequest {
                     forwarded: true,
                     ..request
@@ -224,8 +224,8 @@ impl Server {
         }
     }
 
-    /// The same as a boxed future: `join_here` calls itself on another host, so its size would be
-    /// infinite.
+    /// `join_here` as a boxed future. It calls itself on another host, so its size would otherwise
+    /// be infinite.
     pub fn join(
         self: Arc<Self>,
         request: JoinRequest,

@@ -53,7 +53,7 @@ fn show(seed: u64, violations: &[String]) {
     let trace = simulate(seed, true).trace;
     println!("{}", trace[trace.len().saturating_sub(SHOWN)..].join("\n"));
     println!(
-        "HEARTH_SIM_SEED={seed} shows all of it again\n{}",
+        "HEARTH_SIM_SEED={seed} replays the full trace\n{}",
         violations[..violations.len().min(10)].join("\n")
     );
 }
@@ -107,7 +107,7 @@ fn hundreds_of_seeds() {
         .collect();
     assert!(
         seeds < SEEDS || missing.is_empty(),
-        "it never happened: {missing:?}"
+        "expected events did not occur: {missing:?}"
     );
 }
 

@@ -1,4 +1,4 @@
-//! Raft's types of production, on the simulated runtime.
+//! The production Raft types, on the simulated runtime.
 
 use openraft_rt_sim::{SimInstant, SimRuntime};
 use std::time::Duration;

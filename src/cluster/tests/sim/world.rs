@@ -18,9 +18,9 @@ use crate::cluster::local_node::LocalNode;
 use crate::raft::{Address, FOUNDER, NodeId};
 use crate::wire::cluster::{JoinRequest, join_response};
 
-/// The pause before a node asks again to join.
+/// The delay before a node retries a join request.
 const PAUSE: Duration = Duration::from_millis(250);
-/// The limit for the answer to a join request.
+/// The timeout for a join request.
 const JOINING: Duration = Duration::from_secs(20);
 
 #[derive(Clone)]
@@ -38,7 +38,7 @@ pub struct Host {
     starts: u64,
 }
 
-/// See the module. Clones are handles to the same one.
+/// All hosts of a simulation and their network. Clones share the same state.
 #[derive(Clone)]
 pub struct World {
     pub net: Net,
@@ -104,7 +104,7 @@ impl World {
         self.checker.reads_only_1(host, newest == 1);
     }
 
-    /// A host gets another address at every third start.
+    /// A host's address changes on every third start.
     fn address(&self, host: &Host) -> Address {
         Address {
             uuid: host.uuid,
@@ -112,7 +112,7 @@ impl World {
         }
     }
 
-    /// Asks other nodes until the host has joined, and starts it. Returns false if the cluster
+    /// Sends join requests until the host has joined, and starts it. Returns false if the cluster
     /// refuses it.
     pub async fn join(&self, host: usize) -> bool {
         loop {
@@ -158,7 +158,7 @@ impl World {
         answer?.ok()?.result
     }
 
-    /// Starts the process of a host that has joined, unless it runs.
+    /// Starts the process of a host that has joined, unless it is already running.
     pub async fn start(&self, host: usize) {
         let _turn = self.starting.lock().await;
         let me = self.hosts()[host].clone();

@@ -1,4 +1,4 @@
-//! The last record that every batch writes. If it is on disk, so is the rest of the batch.
+//! The commit record, which every batch writes last. If it is on disk, so is the rest of the batch.
 //!
 //! It also carries the small records of [`Space::Meta`], which change with almost every batch.
 
@@ -12,16 +12,16 @@ use super::super::{Space, damaged};
 use super::failed;
 use super::record::{self, MAX_RECORD, Record};
 
-/// Sorts before all other keys. sled rewrites the leaf of this key with each batch, so its
-/// neighbours should be few: here they are the oldest log entries, which are deleted soon.
+/// Sorts before all other keys. sled rewrites this key's leaf with each batch, so it should have
+/// few neighbours: here they are the oldest log entries, which are soon deleted.
 const KEY: &[u8] = &[0];
 
 const FORMAT: u8 = 1;
 
-/// For each space, by its number, a key from which on there are no records.
+/// For each keyspace number, an exclusive upper bound of its keys.
 pub(super) type Ends = BTreeMap<u8, u64>;
 
-/// See the module.
+/// Marks a batch as complete.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct CommitRecord {
     /// The number of the batch, counted from 1.
@@ -39,7 +39,7 @@ impl CommitRecord {
             return Ok(Self::default());
         };
         let Record::Value(bytes) = record::decode(KEY, &stored)? else {
-            return Err(damaged("the commit record is of another kind"));
+            return Err(damaged("the commit record has the wrong kind"));
         };
         match bytes.split_first() {
             Some((&FORMAT, bytes)) => postcard::from_bytes(bytes).map_err(damaged),
@@ -50,7 +50,7 @@ impl CommitRecord {
         }
     }
 
-    /// Its key and its bytes.
+    /// Returns its key and its encoding.
     ///
     /// # Errors
     /// [`Space::Meta`] holds more than fits into a record.
@@ -59,14 +59,14 @@ impl CommitRecord {
         if body.len() > MAX_RECORD {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
-                "the small records are too large",
+                "the metadata does not fit into the commit record",
             ));
         }
         Ok((KEY, record::encode_value(KEY, &body)))
     }
 
-    /// The key from which on the space has no committed records. A space that no batch has written
-    /// to, such as one that is new in this release, ends at 0.
+    /// The exclusive upper bound of the keyspace's committed keys. It is 0 for a keyspace that no
+    /// batch has written to, such as one that is new in this release.
     pub fn end_of(&self, space: Space) -> u64 {
         self.ends.get(&(space as u8)).copied().unwrap_or(0)
     }
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
     use crate::raft::storage::{Batch, LogEngine, Op, Order};
 
-    /// An upgrade may bring a new space. A directory of the old release must still open.
+    /// An upgrade may add a keyspace. A directory of the old release must still open.
     #[test]
     fn a_space_without_an_end_is_empty() {
         let dir = tempfile::tempdir().unwrap();
@@ -91,7 +91,7 @@ mod tests {
         let mut engine = SledEngine::open(dir.path(), 8 << 20).unwrap();
         let ops = vec![put(0), put(1)];
         engine.write(Batch { ops }).unwrap();
-        // As if the batch that first wrote to the space had been cut off before its commit record.
+        // As if the keyspace's first batch had been interrupted before its commit record.
         engine.commit.ends.remove(&(Space::Audit as u8));
         let (key, commit) = engine.commit.encode().unwrap();
         engine.db.db().unwrap().insert(key, commit).unwrap();

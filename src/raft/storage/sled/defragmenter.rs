@@ -1,12 +1,12 @@
-//! Keeps sled's file in proportion to its records.
+//! Online defragmentation, which bounds the space amplification of sled's file.
 //!
-//! sled uses a segment of its file again only after it has moved all pages out of it. It moves too
-//! few of them, so a file with purges grows without end. Its own thread would move more, but it
-//! writes without the syncs that [`SyncedDb`](super::synced_db::SyncedDb) needs.
+//! sled reuses a segment of its file only after it has moved all pages out of it. It moves too few,
+//! so under regular purges the file grows without bound. sled's background thread would move more,
+//! but it writes without the syncs that [`SyncedDb`](super::synced_db::SyncedDb) needs.
 //!
-//! So a thread measures the records whenever the file has grown by a third. If most of the file is
-//! unused, it copies them to a new file while the writer goes on. The writer adds its last changes
-//! to that [`Replacement`], and goes on with it.
+//! Instead, a thread measures the live records whenever the file has grown by a third. If most of
+//! the file is unused, it copies them to a new file while the writer continues. The writer then
+//! adds its latest changes to that [`Replacement`] and switches to it.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -22,30 +22,30 @@ use super::opening::free_bytes;
 use super::replacement::{self, Replacement};
 use super::synced_db::RECORD_OVERHEAD;
 
-/// A smaller file is left alone.
+/// A smaller file is never defragmented.
 const MIN_LENGTH: u64 = 16 << 20;
 
-/// A file is replaced if it is longer than its records by this factor.
+/// A file is replaced when it is this many times the size of its records.
 const MAX_AMPLIFICATION: u64 = 3;
 
-/// A new file is expected to be longer than its records by this factor. Measured: 1.3, and up to
-/// 2.7 beside a writer at full speed.
+/// The expected ratio of a new file's size to that of its records. Measured: 1.3, and up to 2.7
+/// with a writer at full speed.
 const NEW_AMPLIFICATION: u64 = 2;
 
-/// The room that a copy leaves on the disk for the writer. It looks after each step.
+/// Disk space that a copy leaves free for the writer. Checked after each step.
 const RESERVE: u64 = 16 << 20;
 
-/// How many records the thread copies before it looks at the writer's changes. It tries to leave
-/// no more than that to the writer.
+/// How many records the thread copies before it applies the writer's changes. It tries to leave no
+/// more changed records than this for the writer to copy.
 const STEP: usize = 256;
 
-/// How often the thread tries that.
+/// Maximum number of rounds to get that close to the writer.
 const MAX_CATCH_UPS: usize = 16;
 
-/// The thread gives up if it is behind the writer by so many records.
+/// The thread gives up if it falls this many records behind the writer.
 const MAX_CHANGED: usize = 250_000;
 
-/// See the module.
+/// Starts the background copy and hands its result to the writer.
 pub(super) struct Defragmenter {
     dir: PathBuf,
     cache_bytes: u64,
@@ -69,12 +69,12 @@ impl Defragmenter {
         }
     }
 
-    /// Whether it must be told what has [changed](Self::changed).
+    /// Whether a copy is running, which must be notified of [changed](Self::changed) keys.
     pub fn is_running(&self) -> bool {
         self.running.is_some()
     }
 
-    /// Notes the keys of records, after they were written or deleted.
+    /// Records the keys of records that were just written or deleted.
     pub fn changed(&self, keys: Vec<Vec<u8>>) {
         if let Some(running) = &self.running {
             let mut changed = running.task.changed();
@@ -85,10 +85,10 @@ impl Defragmenter {
         }
     }
 
-    /// Call it between two batches, with the length of the file. A result is durable and has all
-    /// records of `db`. It must be installed before the next batch.
+    /// Call between batches, with the length of the file. A returned replacement is durable and has
+    /// all records of `db`. It must be installed before the next batch.
     ///
-    /// A failure does no harm to `db`, so it is only logged.
+    /// A failure does not affect `db`, so it is only logged.
     pub fn poll(&mut self, db: &Arc<Db>, length: u64) -> Option<Replacement> {
         self.advance(db, length).unwrap_or_else(|error| {
             tracing::warn!(%error, "cannot defragment the store; its file keeps growing");
@@ -131,7 +131,7 @@ impl Defragmenter {
         Ok(())
     }
 
-    /// Ends the thread after its step, and deletes what it has copied.
+    /// Stops the thread after its current step, and deletes its copy.
     pub fn stop(&mut self) {
         if let Some(running) = self.running.take() {
             *running.task.changed() = None;
@@ -155,12 +155,12 @@ fn due_after(length: u64) -> u64 {
 struct Task {
     db: Arc<Db>,
     dir: PathBuf,
-    /// The keys of records that may differ in the copy. `None` ends the thread.
+    /// The keys of records that may differ in the copy. `None` stops the thread.
     changed: Mutex<Option<BTreeSet<Vec<u8>>>>,
 }
 
 impl Task {
-    /// Copies the records, if a file of this length is too long for them.
+    /// Copies the records if a file of this length exceeds [`MAX_AMPLIFICATION`].
     fn run(&self, length: u64, cache_bytes: u64) -> io::Result<Option<Replacement>> {
         let Some(used) = self.measure(length / MAX_AMPLIFICATION)? else {
             return Ok(None);
@@ -185,7 +185,7 @@ impl Task {
         Ok(Some(copy))
     }
 
-    /// The bytes of all records, unless they are more than `limit`.
+    /// The total size of all records, or `None` if it exceeds `limit`.
     fn measure(&self, limit: u64) -> io::Result<Option<u64>> {
         let mut used = 0;
         for record in self.db.iter().values() {
@@ -199,8 +199,8 @@ impl Task {
         Ok(Some(used))
     }
 
-    /// Copies the next records, and returns the last key. Each step has an iterator of its own,
-    /// since one keeps a page as it has first seen it.
+    /// Copies the next records and returns the last key. Each step uses a new iterator, because an
+    /// iterator keeps the version of a page that it first saw.
     fn copy_step(&self, copy: &Replacement, from: Bound<IVec>) -> io::Result<Option<IVec>> {
         let next = self.db.range((from, Bound::Unbounded)).take(STEP);
         let records: Vec<_> = next.collect::<Result<_, _>>().map_err(failed)?;

@@ -1,16 +1,19 @@
 //! The log engine on disk: the embedded key-value store sled, version 0.34.7.
 //!
-//! sled alone does not keep the promises of [`LogEngine`]. This module adds what is missing:
+//! sled alone does not provide the guarantees of [`LogEngine`]. This module adds what is missing:
 //!
-//! - *Sync.* sled's `flush` does not call `fsync`. [`SyncedDb`] calls `fdatasync` after it, and often
-//!   enough for sled.
-//! - *Atomic batches.* sled writes its file in order, so a crash can only cut off the end. The last
+//! - *Sync.* sled's `flush` does not call `fsync`. [`SyncedDb`] calls `fdatasync` after it, and as
+//!   often as sled's recovery requires.
+//! - *Atomic batches.* sled writes its file in order, so a crash can only truncate it. The last
 //!   record of every batch is its [`CommitRecord`]. If that is on disk, the whole batch is.
 //!   [`SledEngine::open`] deletes the records of a batch without one.
-//! - *Detection of damage.* sled silently cuts off an end that it cannot read. [`DurableWatermark`]
-//!   counts the synced batches in a file of its own. A store that has fewer batches is refused.
-//! - *A safe start.* sled cannot open what a start on a full disk has left. [`mod@opening`] sees to it.
-//! - *A bounded file.* sled reuses too little of what is deleted. [`Defragmenter`] gives it back.
+//! - *Corruption detection.* sled silently truncates a tail that it cannot read.
+//!   [`DurableWatermark`] counts the synced batches in a separate file. A store that has fewer
+//!   batches is rejected.
+//! - *Safe startup.* sled cannot open what a start on a full disk leaves behind. [`mod@opening`]
+//!   handles that.
+//! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
+//!   it.
 //!
 //! ```text
 //! writer ── Batch ──▶ WriteSet ──▶ records of at most 4 KiB, then the CommitRecord ──▶ sled
@@ -43,17 +46,18 @@ use self::watermark::DurableWatermark;
 use self::write_set::{RecordChanges, WriteSet};
 use super::{Batch, LedgerReader, LogEngine, Op, Space, damaged};
 
-/// sled's handle, shared with the readers. Empty once the engine is closed.
+/// sled's handle, shared with the readers. `None` once the engine is closed.
 type SharedDb = Arc<ArcSwapOption<::sled::Db>>;
 
-/// See the module.
+/// A [`LogEngine`] on top of sled.
 pub struct SledEngine {
     db: SyncedDb,
     watermark: DurableWatermark,
-    /// That of the newest batch.
+    /// The commit record of the newest batch.
     commit: CommitRecord,
     defragmenter: Defragmenter,
-    /// Shared by readers, and exclusive while a batch moves values from one record to another.
+    /// Readers hold it shared. The writer holds it exclusively while a batch moves values between
+    /// records.
     layout: Arc<RwLock<()>>,
 }
 
@@ -66,7 +70,7 @@ impl SledEngine {
     /// Opens the store in `dir` or creates one. `cache_bytes` bounds sled's page cache. Blocks.
     ///
     /// # Errors
-    /// Another process uses it ([`io::ErrorKind::ResourceBusy`]), it is damaged
+    /// Another process uses it ([`io::ErrorKind::ResourceBusy`]), it is corrupt
     /// ([`io::ErrorKind::InvalidData`]), or the disk is full ([`io::ErrorKind::StorageFull`]) or
     /// failed.
     pub fn open(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
@@ -74,7 +78,7 @@ impl SledEngine {
         std::fs::create_dir_all(dir)?;
         let watermark = DurableWatermark::open(dir)?;
         if is_new && watermark.is_some() {
-            return Err(damaged("the log is gone, but it was there"));
+            return Err(damaged("the log is gone, but its watermark file exists"));
         }
         opening::prepare(dir, !is_new)?;
         let db = open_sled(dir, cache_bytes)?;
@@ -85,7 +89,7 @@ impl SledEngine {
             None if db.is_empty() => DurableWatermark::create(dir)?,
             None => {
                 return Err(damaged(
-                    "the file that says how much of the log was synced is gone",
+                    "the watermark file, which records how much of the log was synced, is gone",
                 ));
             }
         };
@@ -108,8 +112,8 @@ impl SledEngine {
         })
     }
 
-    /// Calls `hook` after each sync, with the length of all that sled has written so far. The file
-    /// is not replaced from now on.
+    /// Calls `hook` after each sync, with the length of everything sled has written so far. Also
+    /// disables defragmentation.
     #[cfg(test)]
     pub fn on_sync(&mut self, hook: impl FnMut(i64) + Send + 'static) {
         self.db.on_sync = Some(Box::new(hook));
@@ -121,9 +125,9 @@ impl SledEngine {
         let (commit_key, commit) = self.commit.encode()?;
         let keys = self.defragmenter.is_running().then(|| changes.keys());
         match changes {
-            // Cheaper than a batch of sled's, and as safe: nobody reads beyond the ends in the
-            // commit record after a crash. The last key goes first, so that a concurrent reader
-            // finds a value only after all its chunks.
+            // Cheaper than a sled batch, and as safe: after a crash nothing reads beyond the ends
+            // in the commit record. The last key is inserted first, so that a concurrent reader
+            // finds a value only once all its chunks exist.
             RecordChanges::Append(records) => {
                 for (key, record) in records.into_iter().rev() {
                     self.db.insert(&key, record)?;
@@ -142,7 +146,8 @@ impl SledEngine {
         Ok(())
     }
 
-    /// Begins a copy if one is due, and goes on with one that is ready. Each write does this first.
+    /// Starts a defragmentation copy if one is due, and switches to one that is ready. Called
+    /// before each write.
     pub fn defragment(&mut self) -> io::Result<()> {
         let ready = self.defragmenter.poll(&self.db.db()?, self.db.length()?);
         if let Some(replacement) = ready {
@@ -200,7 +205,7 @@ impl LogEngine for SledEngine {
         Arc::new(SledReader::new(self.db.shared(), Arc::clone(&self.layout)))
     }
 
-    /// Returns when the files are free.
+    /// Returns once the files are released.
     fn close(&mut self) {
         if self.db.db().is_err() {
             return;
@@ -238,7 +243,7 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> io::Result<::sled::Db> {
     })
 }
 
-/// Makes durable what a crash left in the page cache, for new batches build on it. Returns sled's
+/// Syncs whatever a crash left in the page cache, because new batches build on it. Returns sled's
 /// file.
 fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
     let file = File::open(dir.join("db"))?;

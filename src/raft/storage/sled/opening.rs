@@ -1,7 +1,7 @@
-//! Makes it safe for sled to open its files, whatever a crash or a full disk has left.
+//! Prepares sled's directory for opening, whatever a crash or a full disk has left behind.
 //!
-//! An open writes: sled clears the end of its file and stores a list of its pages. It must find
-//! room for that, and nothing that it cannot read.
+//! Opening writes: sled clears the end of its file and stores a snapshot of its page table. It
+//! needs disk space for that, and must find no file that it cannot read.
 
 use std::fs::{self, File};
 use std::io;
@@ -9,27 +9,28 @@ use std::path::Path;
 
 use super::replacement;
 
-/// What an open may write, besides the list of pages: the rest of one segment and a new one, and
-/// the first entries of the node.
+/// What opening may write besides the page table: the rest of one segment, a new segment, and the
+/// node's first entries.
 const ROOM: u64 = 4 << 20;
 
-/// The list of pages is smaller than the file by this factor at least.
+/// The page table is smaller than the file by at least this factor.
 const PAGES_PER_LIST: u64 = 64;
 
-/// How sled names the list of pages while it writes it.
+/// The suffix of a page table snapshot that sled is still writing.
 const UNFINISHED: &str = ".generating";
 
-/// Call it before sled opens `dir`. `has_store` says whether it has files there.
+/// Call before sled opens `dir`. `has_store` says whether it has files there.
 ///
 /// # Errors
-/// The disk has too little room ([`io::ErrorKind::StorageFull`]) or failed. The store is unchanged.
+/// The disk has too little space ([`io::ErrorKind::StorageFull`]) or failed. The store is
+/// unchanged.
 pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
     let mut length = 0;
     if has_store {
         delete_unfinished(dir)?;
         replacement::settle(dir)?;
-        // A killed process may have left it in the page cache alone. sled's list of pages, which is
-        // durable at once, must not name pages that a power cut still can take.
+        // A killed process may have left data only in the page cache. sled's page table snapshot is
+        // synced immediately, and must not refer to pages that a power failure can still lose.
         let file = File::open(dir.join("db"))?;
         file.sync_all()?;
         length = file.metadata()?.len();
@@ -49,13 +50,14 @@ pub(super) fn prepare(dir: &Path, has_store: bool) -> io::Result<()> {
     Ok(())
 }
 
-/// The room that is left on the disk of `dir`.
+/// The free space on the file system of `dir`.
 pub(super) fn free_bytes(dir: &Path) -> io::Result<u64> {
     let disk = rustix::fs::statvfs(dir)?;
     Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
-/// sled takes an unfinished list for a damaged one. It never needs it: a complete one is renamed.
+/// sled mistakes an unfinished page table snapshot for a corrupt one. It is never needed, because a
+/// complete one gets renamed.
 fn delete_unfinished(dir: &Path) -> io::Result<()> {
     for file in fs::read_dir(dir)? {
         let file = file?;

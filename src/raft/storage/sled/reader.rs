@@ -1,4 +1,4 @@
-//! Reads values from sled's records while the writer changes them.
+//! Reads values from sled's records, concurrently with the writer.
 
 use std::io;
 use std::ops::Range;
@@ -12,10 +12,10 @@ use super::commit_record::CommitRecord;
 use super::record::{self, Chunks, Record};
 use super::{SharedDb, failed};
 
-/// The largest value that is believed, in bytes. A larger length is damage.
+/// Maximum value size, in bytes. A larger length means corruption.
 const MAX_VALUE: u64 = 1 << 30;
 
-/// See the module.
+/// The [`LedgerReader`] of the sled engine.
 pub(super) struct SledReader {
     db: SharedDb,
     /// Keeps the writer from moving values between records during a read.
@@ -140,7 +140,7 @@ impl<'a> Scan<'a> {
     }
 }
 
-/// The last record of a space that begins before `key`, unless a chunk comes in between.
+/// The last record of a keyspace that begins before `key`. `None` if that is a chunk.
 pub(super) fn record_before(db: &Db, space: Space, key: u64) -> io::Result<Option<(u64, IVec)>> {
     let Some(last) = db.range(record::key_range(space, 0..key)).next_back() else {
         return Ok(None);
@@ -149,8 +149,8 @@ pub(super) fn record_before(db: &Db, space: Space, key: u64) -> io::Result<Optio
     Ok(record::first_key(&record_key)?.map(|first| (first, stored)))
 }
 
-/// The values of a record. sled shows readers a batch half done, so if chunks do not fit the
-/// record, a newer record is tried.
+/// The values of a record. Readers can observe a half-applied sled batch, so if the chunks do not
+/// match the record, this retries with the newer record.
 fn read_values(
     db: &Db,
     space: Space,
@@ -189,7 +189,7 @@ fn join_chunks(db: &Db, space: Space, key: u64, chunks: &Chunks) -> io::Result<B
         match record::decode(&chunk_key, &stored)? {
             Record::Value(bytes) => value.extend_from_slice(&bytes),
             Record::Chunked(_) | Record::Block(_) => {
-                return Err(damaged("a chunk is of another kind"));
+                return Err(damaged("a chunk has the wrong kind"));
             }
         }
     }

@@ -1,6 +1,6 @@
-//! The bytes of a record: a kind, the content, and a checksum.
+//! The record encoding: a kind, the content, and a checksum.
 //!
-//! The checksum covers the record's key too, so a record in the wrong place counts as damaged.
+//! The checksum also covers the record's key, so a misplaced record counts as corrupt.
 //! There are three kinds:
 //!
 //! | kind | content |
@@ -9,8 +9,8 @@
 //! | chunked | a large value: number, length and checksum of its chunks, which are records too |
 //! | block | the values of several consecutive keys, because sled's cost is per record |
 //!
-//! A record's key is the number of its space and the first key whose value it holds. A chunk's
-//! number follows that.
+//! A record's key is its keyspace number followed by the first key whose value it holds. A chunk's
+//! key has the chunk number appended.
 
 use std::io;
 use std::ops::Range;
@@ -19,7 +19,7 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 
 use super::super::{Space, damaged};
 
-/// The most bytes of values in one record.
+/// Maximum total size of the values in one record.
 ///
 /// sled writes a tree node of more than 128 KiB into a file of its own, which it never syncs. A
 /// leaf holds about twenty records before it is split, so thirty records must stay below that.
@@ -34,7 +34,7 @@ const BLOCK: u8 = 3;
 
 const CHECKSUM: usize = 4;
 
-/// A decoded record. See the module.
+/// A decoded record.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Record {
     Value(Bytes),
@@ -44,7 +44,7 @@ pub(super) enum Record {
     Block(Vec<Option<Bytes>>),
 }
 
-/// What the chunks of a large value must add up to.
+/// Describes the chunks of a large value.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Chunks {
     pub count: u32,
@@ -72,7 +72,7 @@ pub(super) fn record_key(space: Space, key: u64) -> Vec<u8> {
     bytes
 }
 
-/// The key of a chunk. Chunks sort behind the record that lists them.
+/// The key of a chunk. Chunks sort after the record that describes them.
 pub(super) fn chunk_key(space: Space, key: u64, chunk: u32) -> Vec<u8> {
     let mut bytes = record_key(space, key);
     bytes.extend_from_slice(&chunk.to_be_bytes());
@@ -109,7 +109,7 @@ pub(super) fn encode_chunks(key: &[u8], chunks: &Chunks) -> Vec<u8> {
     encode(key, CHUNKED, &body)
 }
 
-/// Writes each value behind its length plus one; a length of zero stands for a key without a value.
+/// Prefixes each value with its length plus one; a length of zero stands for a key without a value.
 ///
 /// # Errors
 /// A value is too long for its length field.
@@ -138,14 +138,14 @@ fn encode(key: &[u8], kind: u8, body: &[u8]) -> Vec<u8> {
 /// Decodes a record that was stored under `key`.
 ///
 /// # Errors
-/// The record is damaged, or of a kind that this release does not know.
+/// The record is corrupt, or of a kind that this release does not know.
 pub(super) fn decode(key: &[u8], stored: &[u8]) -> io::Result<Record> {
     let Some((body, sum)) = stored.split_last_chunk::<CHECKSUM>() else {
         return Err(damaged("a record is too short"));
     };
     if checksum(key, body) != u32::from_be_bytes(*sum) {
         return Err(damaged(format_args!(
-            "a record of space {} does not match its checksum",
+            "a record of keyspace {} does not match its checksum",
             key.first().unwrap_or(&0)
         )));
     }

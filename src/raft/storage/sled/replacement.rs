@@ -1,14 +1,14 @@
-//! A new file for sled, and how it takes the place of the old one whenever a crash comes.
+//! Crash-safe replacement of sled's file with a defragmented copy.
 //!
-//! sled keeps a list of pages beside its file. The old list must never meet the new file, which
-//! needs none. Each step is durable before the next:
+//! sled keeps a snapshot of its page table beside its file. The old page table must never be used
+//! with the new file, which needs none. Each step is durable before the next:
 //!
-//! | step | a start after a crash |
+//! | step | recovery after a crash |
 //! | --- | --- |
 //! | the records are copied to `copy/db` | deletes the copy |
-//! | `copy/db` becomes `db.new` | deletes `db.new`, if there is a list |
-//! | the list is deleted | takes the last step |
-//! | `db.new` becomes `db` | finds a store like any other |
+//! | `copy/db` becomes `db.new` | deletes `db.new`, if there is a page table |
+//! | the page table is deleted | performs the last step |
+//! | `db.new` becomes `db` | none needed |
 //!
 //! Nothing is written from the second step on, so both files have all durable records.
 
@@ -23,10 +23,10 @@ use super::{failed, open_sled};
 const UNFINISHED: &str = "copy";
 const FINISHED: &str = "db.new";
 
-/// How the name of a list of pages begins.
+/// The name prefix of sled's page table snapshots.
 const PAGE_LIST: &str = "snap.";
 
-/// See the module.
+/// A new sled database that will replace the store's file.
 pub(super) struct Replacement {
     /// The directory of the store.
     dir: PathBuf,
@@ -35,7 +35,7 @@ pub(super) struct Replacement {
 }
 
 impl Replacement {
-    /// An empty one for the store in `dir`.
+    /// Creates an empty replacement for the store in `dir`.
     pub fn create(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
         delete_unfinished(dir)?;
         let copy = dir.join(UNFINISHED);
@@ -48,8 +48,8 @@ impl Replacement {
 
     /// Stores records whose keys follow all others.
     ///
-    /// The keys go first, so that sled splits its pages while they are small. Otherwise it would
-    /// write each record three times.
+    /// The keys are first inserted with empty values, so that sled splits its pages while they are
+    /// small. Otherwise it would write each record three times.
     pub fn append(&self, records: &[(IVec, IVec)]) -> io::Result<()> {
         for (key, _) in records {
             self.set(key, Some(IVec::default()))?;
@@ -78,8 +78,8 @@ impl Replacement {
         Ok(self.file.metadata()?.len())
     }
 
-    /// Puts the file, which must be synced, in the place of the old one. It stays open: sled would
-    /// need its path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
+    /// Moves the file, which must be synced, over the old one. It stays open: sled would need its
+    /// path only for a blob, and [records are too small](super::record::MAX_RECORD) for one.
     pub fn install(self) -> io::Result<(Db, File)> {
         let dir = &self.dir;
         fs::rename(dir.join(UNFINISHED).join("db"), dir.join(FINISHED))?;
@@ -90,7 +90,8 @@ impl Replacement {
     }
 }
 
-/// Completes or undoes a replacement in `dir`, as the module says.
+/// Completes or rolls back an interrupted replacement in `dir`. See the table in the module
+/// documentation.
 pub(super) fn settle(dir: &Path) -> io::Result<()> {
     let (finished, names) = (dir.join(FINISHED), File::open(dir)?);
     if finished.try_exists()? {
@@ -101,7 +102,7 @@ pub(super) fn settle(dir: &Path) -> io::Result<()> {
             fs::remove_file(finished)?;
         }
     }
-    // Also at a start: a process may have been killed just before this line.
+    // Also needed at startup: a process may have been killed just before this line.
     names.sync_all()?;
     delete_unfinished(dir)
 }

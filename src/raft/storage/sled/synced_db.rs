@@ -1,10 +1,10 @@
 //! Writes to sled, and syncs its file before sled relies on what it wrote.
 //!
-//! sled takes for durable what it has handed to the kernel. It says so in the head of its next
-//! segment, and then uses the space of older copies again. After a power cut it believes the newest
-//! head that it finds, and looks for gaps only behind it. If the file was not synced in between, the
-//! pages before that head may be lost, and with them the whole store. So [`SyncedDb`] never lets
-//! sled write more than [`MAX_UNSYNCED`] between two syncs.
+//! sled treats whatever it has handed to the kernel as durable. It records that in the header of
+//! its next segment, and then reuses the space of older copies. After a power failure it trusts the
+//! newest header that it finds, and looks for gaps only after it. If the file was not synced in
+//! between, the pages before that header may be lost, and with them the whole store. [`SyncedDb`]
+//! therefore never lets sled write more than [`MAX_UNSYNCED`] between two syncs.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom};
@@ -13,28 +13,28 @@ use std::sync::Arc;
 use super::super::closed;
 use super::{SharedDb, failed};
 
-/// The most bytes that sled may write between two syncs: a segment of its file. With two, one of
-/// ten emulated power cuts damaged the store, with one none of 48.
+/// The most that sled may write between two syncs: one segment of its file. With two segments, 1 of
+/// 10 emulated power failures corrupted the store; with one, 0 of 48.
 const MAX_UNSYNCED: usize = 512 * 1024;
 
-/// How many bytes sled writes for each byte of a new record: it writes the neighbours again, more
-/// than once while a leaf fills up. Measured: 3 to 4.7.
+/// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
+/// leaf fills up. Measured: 3 to 4.7.
 const WRITE_FACTOR: usize = 4;
 
-/// What a record takes besides its bytes.
+/// The space that a record takes besides its bytes.
 pub(super) const RECORD_OVERHEAD: usize = 32;
 
 /// How many bytes sled writes to delete a record. Measured: 2 to 5 KiB.
 const DELETE_COST: usize = 5 * 1024;
 
-/// See the module.
+/// A sled database with a bound on unsynced writes.
 pub(super) struct SyncedDb {
     db: SharedDb,
     /// sled's file.
     file: File,
     /// An estimate of the bytes that sled has written since the last sync.
     unsynced: usize,
-    /// Called after each sync, with the length of all that sled has written so far.
+    /// Called after each sync, with the length of everything sled has written so far.
     #[cfg(test)]
     pub on_sync: Option<Box<dyn FnMut(i64) + Send>>,
 }
@@ -70,31 +70,32 @@ impl SyncedDb {
         self.file.seek(SeekFrom::End(0))
     }
 
-    /// Goes on with another file, in which everything is durable.
+    /// Switches to another file, which must be fully synced.
     pub fn replace(&mut self, db: ::sled::Db, file: File) {
         let db = self.db.swap(Some(Arc::new(db)));
         let file = std::mem::replace(&mut self.file, file);
         self.unsynced = 0;
-        // Whoever closes a large deleted file last waits for the disk. Without a thread it is we.
+        // The last close of a large deleted file blocks on the disk, so do it on another thread. If
+        // none can be spawned, it happens here.
         drop(std::thread::Builder::new().spawn(move || release(db, &file)));
     }
 
-    /// Inserts a record. A power cut may keep it and lose the next one.
+    /// Inserts a record. A power failure may keep it and lose the next one.
     pub fn insert(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
         self.sync_before(insert_cost(&record))?;
         self.db()?.insert(key, record).map(drop).map_err(failed)
     }
 
-    /// Deletes a record. A power cut may keep the next one.
+    /// Deletes a record. After a power failure, later deletions may be lost.
     pub fn remove(&mut self, key: &[u8]) -> io::Result<()> {
         self.sync_before(DELETE_COST)?;
         self.db()?.remove(key).map(drop).map_err(failed)
     }
 
-    /// Replaces or deletes (`None`) records: all or, after a crash, none.
+    /// Replaces or deletes (`None`) records atomically.
     ///
-    /// sled counts nothing of a batch as durable before it has handed over all of it. So a large
-    /// one needs a sync before and after it, but none inside.
+    /// sled treats no part of a batch as durable until it has handed all of it to the kernel. So a
+    /// large batch needs a sync before and after, but none in between.
     pub fn apply(
         &mut self,
         changes: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>,
@@ -138,13 +139,13 @@ impl SyncedDb {
         Ok(())
     }
 
-    /// Closes sled and waits until the files are free.
+    /// Closes sled and waits until its files are released.
     pub fn close(&self) -> io::Result<()> {
         release(self.db.swap(None), &self.file)
     }
 }
 
-/// sled's threads hold its file a little longer than we do. Its lock tells when they are done.
+/// sled's threads hold its file slightly longer than we do. Taking its lock waits for them.
 fn release(db: Option<Arc<::sled::Db>>, file: &File) -> io::Result<()> {
     drop(db);
     file.lock().and_then(|()| file.unlock())

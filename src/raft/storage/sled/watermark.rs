@@ -1,11 +1,12 @@
-//! A small file that says how many batches of the store were synced.
+//! A small file that records how many batches of the store were synced.
 //!
-//! After a crash sled finds its end torn and cuts it off. That is right, for nothing there was
-//! acknowledged. After damage it does the same, and acknowledged batches are lost. Only a count
-//! outside sled's own file tells the two apart.
+//! After a crash sled finds a torn tail and truncates it. That is correct, because nothing there
+//! was acknowledged. After corruption it does the same, and acknowledged batches are lost. Only a
+//! count outside sled's own file can distinguish the two cases.
 //!
-//! The file is written after each sync, but need not be synced itself: an older count is still a
-//! true one. Two slots in two sectors are written in turn, so one of them is always whole.
+//! The file is written after each sync but need not be synced itself, since an older count is still
+//! a valid lower bound. Two slots in separate sectors are written alternately, so one of them is
+//! always intact.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -22,7 +23,7 @@ const SECTOR: u64 = 4096;
 /// The length of a slot: magic, count, checksum.
 const SLOT: usize = 20;
 
-/// The file, open. See the module.
+/// The open watermark file.
 #[derive(Debug)]
 pub(super) struct DurableWatermark {
     file: File,
@@ -82,7 +83,7 @@ impl DurableWatermark {
         self.batches
     }
 
-    /// Notes that all batches up to this one are durable.
+    /// Records that all batches up to this one are durable.
     pub fn set(&mut self, batches: u64) -> io::Result<()> {
         let mut bytes = [0; SLOT];
         bytes[..8].copy_from_slice(&MAGIC);
@@ -178,7 +179,7 @@ mod tests {
                 .unwrap()
                 .batches(),
             9,
-            "the torn slot was written, not the whole one"
+            "the torn slot was written, not the intact one"
         );
     }
 

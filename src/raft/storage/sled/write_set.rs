@@ -1,7 +1,7 @@
-//! Turns the changes of one batch into changes of sled's records.
+//! Translates the operations of one batch into changes to sled's records.
 //!
-//! A batch may change a key twice, and sled's own batch keeps no order. So the changes are first
-//! brought together here.
+//! A batch may change a key twice, and sled's own batch is unordered, so the operations are merged
+//! here first.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,13 +17,13 @@ use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
 
 /// The changes of a batch so far.
 ///
-/// A block that loses some of its values keeps its key, so a concurrent reader finds the others at
-/// any moment. Only if a value inside a block is *replaced* are all its values written anew, possibly
+/// A block that loses some of its values keeps its key, so a concurrent reader always finds the
+/// others. Only when a value inside a block is *replaced* are all its values rewritten, possibly
 /// under other keys. Readers must wait for such a batch: see [`WriteSet::moves_values`].
 pub(super) struct WriteSet<'a> {
     db: &'a ::sled::Db,
     ends: &'a mut Ends,
-    /// Whether every change so far adds a key behind the end of its space.
+    /// Whether every change so far adds a key past the end of its keyspace.
     only_appends: bool,
     moves_values: bool,
     /// Values that need a new record.
@@ -34,7 +34,7 @@ pub(super) struct WriteSet<'a> {
 
 /// The records that a batch changes, by their keys.
 pub(super) enum RecordChanges {
-    /// New records behind the ends of their spaces.
+    /// New records past the ends of their keyspaces.
     Append(BTreeMap<Vec<u8>, Vec<u8>>),
     /// Any records; `None` deletes one.
     Update(BTreeMap<Vec<u8>, Option<Vec<u8>>>),
@@ -61,10 +61,10 @@ impl<'a> WriteSet<'a> {
         }
     }
 
-    /// Stores `value` under `key` and replaces an older value.
+    /// Stores `value` under `key`, replacing any older value.
     pub(super) fn put(&mut self, space: Space, key: u64, value: Bytes) -> io::Result<()> {
         if !self.extend(space, key) {
-            // Entries that are applied again after a restart write the same values again.
+            // Log replay after a restart writes the same values again.
             if self.stored_value_is(space, key, &value)? {
                 return Ok(());
             }
@@ -75,7 +75,7 @@ impl<'a> WriteSet<'a> {
         Ok(())
     }
 
-    /// Moves the end of a space behind `key`. `false` if `key` is not behind the end.
+    /// Extends the keyspace to include `key`. `false` if `key` was already before its end.
     fn extend(&mut self, space: Space, key: u64) -> bool {
         let end = self.ends.entry(space as u8).or_insert(0);
         let is_behind = key >= *end;
@@ -200,8 +200,8 @@ impl<'a> WriteSet<'a> {
     }
 }
 
-/// Values of consecutive keys share a block as long as it has room. A value that is too large for a
-/// record is cut into chunks.
+/// Values of consecutive keys share a block until it is full. A value that is too large for a
+/// record is split into chunks.
 fn encode_values(values: BTreeMap<(Space, u64), Bytes>) -> io::Result<BTreeMap<Vec<u8>, Vec<u8>>> {
     let mut records = BTreeMap::new();
     let mut values = values.into_iter().peekable();

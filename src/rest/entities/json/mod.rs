@@ -1,4 +1,4 @@
-//! JSON as the API speaks it: compact, one object, lists always arrays.
+//! The JSON of the API: compact, a single object, with lists always as arrays.
 
 mod read;
 mod write;

@@ -1,5 +1,5 @@
-//! Reads JSON into a small tree that remembers where things were and how numbers were spelled:
-//! `12.50` sent for a string is the text `12.50`. Tokens are decoded by serde_json.
+//! Parses JSON into a small tree that keeps byte offsets and the spelling of numbers: `12.50` sent
+//! for a string is the string `12.50`. Tokens are decoded by serde_json.
 
 use crate::rest::entities::read::{FieldError, Limits};
 
@@ -29,8 +29,8 @@ pub enum Json {
     Object(Vec<(String, Node)>),
 }
 
-/// Parses one JSON text, or nothing: `None` when `text` is blank. Anything after the value is
-/// refused, and so is what is deeper or larger than `limits`.
+/// Parses one JSON value; `None` when `text` is blank. Rejects trailing content, and input that
+/// exceeds `limits`.
 pub fn parse(text: &str, limits: &Limits) -> Result<Option<Node>, FieldError> {
     Scan {
         text,

@@ -1,4 +1,4 @@
-//! Writes compact JSON with the escapes clients have always received.
+//! Writes compact JSON with the same escapes as Openfire.
 
 use std::fmt::{Display, Write};
 
@@ -79,7 +79,7 @@ impl JsonWriter {
         self.out.into_bytes()
     }
 
-    /// Takes the bytes written so far; the text goes on behind them.
+    /// Takes the bytes written so far. Writing can continue afterwards.
     pub fn take(&mut self) -> Vec<u8> {
         let next = String::with_capacity(self.out.len());
         std::mem::replace(&mut self.out, next).into_bytes()

@@ -1,8 +1,8 @@
-//! What the readers take and refuse, case by case.
+//! Table-driven tests of which bodies the parsers accept and reject.
 //!
-//! `acceptance.txt` holds a body per line, `J` for JSON and `X` for XML, and below it what it reads
-//! as, shown as JSON, or `400`. The bodies are those that were tried on the original; a line `was`
-//! tells where its answer differed.
+//! `acceptance.txt` has one body per line, `J` for JSON and `X` for XML, followed by the parsed
+//! result as JSON, or `400`. The same bodies were sent to Openfire; a `was` line records where its
+//! response differed.
 
 use super::{json, xml};
 use crate::rest::entities::*;
@@ -18,7 +18,7 @@ fn each_body_is_read_as_expected_or_refused() {
     let mut wrong = Vec::new();
     for case in lines.chunks(2) {
         let [body, expected] = case else {
-            panic!("a body without answer: {case:?}")
+            panic!("a body without an expected result: {case:?}")
         };
         let found = answer(body);
         if Some(found.as_str()) != expected.strip_prefix("   ") {

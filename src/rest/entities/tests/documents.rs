@@ -1,4 +1,4 @@
-//! Whole bodies: what is well-formed, what is too much, and how errors tell where.
+//! Tests of whole bodies: well-formedness, limits, and the positions in error messages.
 
 use super::{json, text, texts, xml};
 use crate::rest::affiliations;

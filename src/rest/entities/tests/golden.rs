@@ -1,7 +1,8 @@
-//! Every measured file is what the writers write and, for what clients send, what the readers read.
+//! Golden-file tests: the serializers reproduce every file captured from Openfire, and the parsers
+//! read those that clients can send.
 //!
-//! The files are named `<type>-<case>.<format>`: `null` is a list never set, `special` the
-//! characters that need escapes.
+//! The files are named `<type>-<case>.<format>`: `null` is a list that was never set, `special` has
+//! the characters that need escapes.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -39,7 +40,7 @@ impl Goldens {
         assert_eq!(show(encode(value, Format::Xml)), show(xml), "{stem}.xml");
     }
 
-    /// Lists that are always present here: never set, they are empty in JSON too.
+    /// For lists that Hearth always writes: an unset one is written as empty in JSON too.
     pub fn never_null<E: Entity>(&mut self, stem: &str, value: &E) {
         self.written_xml(&format!("{stem}-null"), value);
         assert_eq!(self.bytes(&format!("{stem}-null"), "json"), b"{}");
@@ -99,7 +100,7 @@ fn every_measured_file_is_written_and_read() {
     nodes(&mut goldens);
     errors(&mut goldens);
 
-    let files = fs::read_dir(folder()).expect("the folder of measured files");
+    let files = fs::read_dir(folder()).expect("the directory of golden files");
     let names = files.map(|file| {
         file.expect("a file")
             .file_name()

@@ -1,4 +1,4 @@
-//! The measured files about rooms.
+//! Golden-file tests of the room entities.
 
 use super::golden::{Goldens, SPECIAL};
 use super::{text, texts};

@@ -1,4 +1,4 @@
-//! Tests of the wire shapes.
+//! Tests of the XML and JSON entities.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
 mod acceptance;

@@ -1,4 +1,4 @@
-//! What is written can be read again, whatever it is; what is read, whatever it is, never panics.
+//! Property tests: every entity round-trips, and no input makes a parser panic.
 
 use std::borrow::Cow;
 use std::fmt::Debug;

@@ -1,4 +1,4 @@
-//! vCards are checked, not changed.
+//! vCards are validated but not modified.
 
 use crate::rest::entities::{Limits, vcard};
 

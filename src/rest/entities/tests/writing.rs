@@ -1,4 +1,4 @@
-//! Escapes and dates, character by character.
+//! Tests of the exact output for escapes and dates.
 
 use super::text;
 use crate::rest::entities::*;
@@ -52,7 +52,7 @@ fn dates_are_in_utc_and_without_empty_fraction() {
         (1_720_000_000_000, "2024-07-03T09:46:40Z"),
         (0, "1970-01-01T00:00:00Z"),
         (-1, "1969-12-31T23:59:59.999Z"),
-        // Measured as 0001-01-03: that calendar changes to the Julian one before 1582.
+        // Openfire writes 0001-01-03, because Java uses the Julian calendar before 1582.
         (-62_167_219_200_000, "0000-01-01T00:00:00Z"),
     ];
     for (millis, expected) in cases {

@@ -1,4 +1,4 @@
-//! XML as the API speaks it: no namespaces, no indentation, no document type.
+//! The XML of the API: no namespaces, no indentation, no document type declaration.
 
 mod read;
 mod write;

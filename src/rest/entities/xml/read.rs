@@ -13,7 +13,7 @@ use crate::base::xml::is_allowed;
 use crate::rest::entities::encoding;
 use crate::rest::entities::read::{BadBody, FieldError, Limits};
 
-/// One element: what it directly holds.
+/// An element with its attributes, text and children.
 #[derive(Debug, Default)]
 pub struct Element {
     /// Local name.
@@ -52,8 +52,8 @@ pub struct Document<'a> {
     pub root: Element,
 }
 
-/// Parses a document. Refused are document types, unknown entities, characters XML forbids, and
-/// what is deeper or larger than `limits`.
+/// Parses a document. Rejects document type declarations, unknown entities, characters that XML
+/// forbids, and input that exceeds `limits`.
 pub fn parse<'a>(bytes: &'a [u8], limits: &Limits) -> Result<Document<'a>, BadBody> {
     let text = encoding::xml(bytes)?;
     if let Some((at, _)) = text.char_indices().find(|&(_, c)| !is_allowed(c)) {
@@ -235,8 +235,8 @@ fn attributes(
     Ok(found)
 }
 
-/// The text behind the next attribute; `None` if no white space is before it, which quick-xml
-/// takes.
+/// The text after the next attribute; `None` if no white space precedes it, which quick-xml would
+/// accept.
 fn after_attribute(text: &str) -> Option<&str> {
     let spaced = text.strip_prefix([' ', '\t', '\r', '\n'])?;
     let value = spaced.get(spaced.find(['"', '\''])?..)?;
@@ -244,7 +244,7 @@ fn after_attribute(text: &str) -> Option<&str> {
     value.get(1..)?.split_once(quote).map(|(_, rest)| rest)
 }
 
-/// Whether `name` looks like a name without prefix (XML 1.0 §2.3): quick-xml takes almost anything.
+/// Whether `name` looks like an unprefixed name (XML 1.0 §2.3). quick-xml accepts almost anything.
 fn is_name(name: &str) -> bool {
     let first = |c: char| {
         c.is_ascii_alphabetic()

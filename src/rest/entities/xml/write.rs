@@ -1,4 +1,4 @@
-//! Writes elements the way clients have always received them.
+//! Writes XML with the same formatting and escapes as Openfire.
 
 use crate::base::xml::is_allowed;
 use crate::rest::entities::escape::{Special, append, special};
@@ -11,8 +11,8 @@ const PROLOG: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"
 /// A start tag stays open until something is put into the element, so that an element without
 /// content becomes `<name/>` and one with empty text `<name></name>`.
 ///
-/// What writes a field is inlined. The names of fields are constants, and long lists are written faster if
-/// their lengths are known.
+/// The methods that write a field are inlined: field names are constants, and long listings are
+/// written faster when their lengths are known at compile time.
 #[derive(Debug)]
 pub struct XmlWriter {
     out: String,
@@ -93,7 +93,7 @@ impl XmlWriter {
         self.out.into_bytes()
     }
 
-    /// Takes the bytes written so far; the document goes on behind them.
+    /// Takes the bytes written so far. Writing can continue afterwards.
     pub fn take(&mut self) -> Vec<u8> {
         let next = String::with_capacity(self.out.len());
         std::mem::replace(&mut self.out, next).into_bytes()
@@ -121,7 +121,7 @@ fn escape(out: &mut String, c: char) {
         '"' => out.push_str("&quot;"),
         '\n' => out.push_str("&#10;"),
         c if is_allowed(c) => out.push(c),
-        // No XML document may hold it, not even as a reference: left out.
+        // Omitted: XML forbids this character, even as a reference.
         _ => {}
     }
 }

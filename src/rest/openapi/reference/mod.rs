@@ -1,9 +1,8 @@
-//! What the documents say beyond the tables of routes and the fields of entities: rules, errors and
-//! examples.
+//! The hand-written parts of the OpenAPI documents: rules, errors and examples.
 //!
-//! They are texts for people, so they are in the Markdown files of this folder. A heading of the first
-//! level is a section of the document, one of the second an endpoint or an entity. A line such as
-//! `- 404 …` is an error. JSON is an example: of the fields of an entity, or of what an endpoint takes.
+//! They are in the Markdown files of this directory. A first-level heading is a section of the
+//! document, and a second-level heading an endpoint or an entity. A list item such as `- 404 …` is
+//! an error. A JSON block is an example of an entity's fields or of an endpoint's request body.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -11,7 +10,7 @@ use serde_json::Value;
 
 use crate::rest::routes::Base;
 
-/// What is said under one heading.
+/// The content under one heading.
 #[derive(Debug, Default)]
 pub struct Text {
     /// In Markdown.
@@ -21,12 +20,12 @@ pub struct Text {
     pub example: Option<Value>,
 }
 
-/// All texts about the API below `base`, by their headings as they are written.
+/// All texts about the API at `base`, by their literal headings.
 pub fn texts(base: Base) -> HashMap<&'static str, Text> {
     blocks(base).collect()
 }
 
-/// The same in the order of the files.
+/// The texts with their headings, in file order.
 pub fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
     let files = match base {
         Base::Openfire => &[
@@ -40,7 +39,7 @@ pub fn blocks(base: Base) -> impl Iterator<Item = (&'static str, Text)> {
     files.iter().copied().flat_map(read)
 }
 
-/// A file consists of blocks with a blank line between them.
+/// Parses a file, whose blocks are separated by blank lines.
 fn read(file: &'static str) -> Vec<(&'static str, Text)> {
     let mut texts: Vec<(&str, Text)> = Vec::new();
     for block in file.split("\n\n") {
@@ -76,7 +75,7 @@ impl Text {
     }
 }
 
-/// The JSON in a block of code.
+/// The JSON in a fenced code block.
 fn fenced(block: &str) -> Option<&str> {
     block.strip_prefix("```json\n")?.strip_suffix("```")
 }

@@ -22,7 +22,8 @@ pub struct PageRequest {
     pub digest: String,
 }
 
-/// Whether a client wants pages of a list. `limit` alone does not count where Openfire has it, too.
+/// Whether the client requests pagination. `limit` alone does not count on endpoints where Openfire
+/// also has it.
 pub fn are_asked(endpoint: &Endpoint, query: &Query) -> bool {
     endpoint.pages().any(|page| query.get(page.name).is_some())
 }
@@ -31,7 +32,7 @@ impl PageRequest {
     /// `None` if the client asks for the whole list.
     ///
     /// # Errors
-    /// 400
+    /// 400 if a pagination parameter is invalid.
     pub fn of(endpoint: &Endpoint, call: &Call) -> Result<Option<Self>> {
         let query = &call.query;
         if !are_asked(endpoint, query) {
@@ -51,7 +52,7 @@ impl PageRequest {
         if sort.is_some() && has_own_limit {
             return Err(bad(
                 "sort",
-                "This list has one order: the newest come first",
+                "This list cannot be sorted: it is always newest first",
             ));
         }
         let filter = text("filter").map_or_else(|| Ok(Filter::default()), Filter::parse);
@@ -60,7 +61,7 @@ impl PageRequest {
             .flat_map(|fields| fields.split(','));
         let digest = digest(&call.path, query);
         Ok(Some(Self {
-            limit: limit.ok_or_else(|| bad("limit", "limit is a number from 1 to 1000"))?,
+            limit: limit.ok_or_else(|| bad("limit", "limit must be a number from 1 to 1000"))?,
             cursor: text("after")
                 .map(|token| cursor(token, &digest))
                 .transpose()?,
@@ -76,12 +77,12 @@ impl PageRequest {
 
 fn cursor(token: &str, digest: &str) -> Result<Cursor> {
     let cursor = Cursor::read(token).ok_or_else(|| {
-        ApiError::illegal("after comes from the Link header of the page before", token)
+        ApiError::illegal("after must come from the Link header of the previous page", token)
     })?;
     match cursor.digest == digest {
         true => Ok(cursor),
         false => {
-            let message = "The other parameters must be those of the page before";
+            let message = "The other parameters must match those of the previous page";
             Err(ApiError::illegal(message, "after"))
         }
     }

@@ -62,7 +62,7 @@ fn list_id(list: &ListView, order: &RowOrder) -> SortedListId {
     SortedListId::new(list.state.index, request, &call.caller)
 }
 
-/// The whole sort key of the row at which an abbreviated cursor stands, unless the row has changed.
+/// The full sort key of the row that an abbreviated cursor points to, unless the row has changed.
 async fn locate(list: &ListView<'_>, order: &RowOrder, cursor: &Cursor) -> Result<Option<SortKey>> {
     let (mut scanner, mut sort_key) = (Scanner::open(list).await?, SortKey::default());
     let scan = scanner.scan(|scanned| {

@@ -1,4 +1,4 @@
-//! The budget, tried on a large state.
+//! Tests of the per-entry cost budget against a large state.
 #![allow(clippy::unwrap_used)]
 
 mod maximal;
@@ -79,7 +79,7 @@ fn define(address: rooms::Address, members: usize) -> rooms::Definition {
 /// first one owns the room and the node.
 struct Crowd {
     world: World,
-    /// Of the first user's session.
+    /// The serial of the first user's session.
     serial: u64,
 }
 
@@ -269,7 +269,7 @@ fn a_client_cannot_give_a_node_unlimited_affiliations() {
     );
 }
 
-/// `u0` is in more rosters and rooms than one entry cleans up.
+/// `u0` is in more rosters and rooms than one log entry can clean up.
 fn with_big_account(format: u8) -> World {
     let mut world = World {
         state: writing(format),
@@ -319,7 +319,7 @@ fn a_big_account_is_deleted_in_slices_and_its_name_is_reserved_meanwhile() {
     world.apply(cleanups::Command::Continue(name("u0")));
     assert!(
         names_u0(&world.state),
-        "a late repetition takes nothing from the new account"
+        "a late duplicate must not remove data of the new account"
     );
 }
 

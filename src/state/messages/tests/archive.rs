@@ -1,8 +1,8 @@
-//! Who finds a message in the archive, and what is erased or comes from another server.
+//! Tests of archive indexing, erasure and import.
 
 use super::*;
 
-/// The marks under which the messages of a command are found.
+/// The index keys of each message that a command archived.
 fn marks(applied: &Applied) -> Vec<Vec<Mark>> {
     applied.ledger.iter().map(|put| put.marks.clone()).collect()
 }
@@ -105,7 +105,7 @@ fn an_erased_message_neither_waits_nor_counts() {
     );
     let serial = open(&mut world, phone);
     assert_eq!(available(&mut world, phone, serial, 0), [1, 3]);
-    // Its client has not confirmed the others.
+    // The client has not acknowledged the remaining messages.
     erase(&mut world, 3, None);
     world.apply(close(phone, serial, 0));
     assert_eq!(log_in(&mut world, phone).1, [1]);
@@ -133,7 +133,7 @@ fn an_author_finds_text_that_no_archive_lists() {
     assert_eq!(found, [vec![], vec![written]]);
 }
 
-/// Takes in messages for Bob that another server has had.
+/// Imports messages for Bob from another server.
 fn restore(world: &mut World, source: u8, before: u64, texts: &[&str]) -> Result<Reply, Refusal> {
     let restored = |text: &&str| {
         let NewMessage {

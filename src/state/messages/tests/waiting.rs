@@ -1,4 +1,4 @@
-//! Messages that wait for their recipient, and what a client leaves behind.
+//! Tests of offline messages and of the redelivery of unacknowledged ones.
 
 use super::*;
 
@@ -56,7 +56,7 @@ fn what_another_client_has_does_not_wait() {
     assert_eq!(world.state.messages.waiting("bob"), 1);
 }
 
-/// The messages that clients get later than others, by resource.
+/// The redelivered messages, by resource.
 fn late(applied: &Applied) -> Vec<(String, Vec<u64>)> {
     let late = |event: &Event| match event {
         Event::MessagesWaited { session, messages } => {
@@ -81,7 +81,7 @@ fn what_a_client_leaves_behind_reaches_those_in_use() {
     let ended = world.apply(close(laptop, asleep, 1));
     assert_eq!(late(&ended), [("phone".into(), vec![2, 3])]);
     assert_eq!(world.state.messages.waiting("bob"), 0);
-    // They count as sent: the phone has confirmed two of three.
+    // They count as sent: the phone has acknowledged two of three.
     world.apply(close(phone, awake, 2));
     assert_eq!(log_in(&mut world, "bob@example.org/tablet").1, [3]);
 }
@@ -217,7 +217,7 @@ fn a_full_mailbox_refuses_the_newest() {
     assert_eq!(world.state.messages.waiting("bob"), WAITING_MAX);
 }
 
-/// As a live Openfire counts.
+/// Matches how a live Openfire server counts.
 #[test]
 fn messages_with_text_are_unread_for_who_was_online_before() {
     let (mut world, ann) = world();

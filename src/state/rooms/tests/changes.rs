@@ -1,9 +1,9 @@
-//! What people in a room are told, and what they are spared.
+//! Tests of which changes in a room are announced to occupants.
 
 use super::*;
 use crate::state::{Ledger, pubsub};
 
-/// The room `tea`, whose owner is `ann`, with some people inside.
+/// The room `tea`, owned by `ann`, with these occupants.
 fn with_people(people: &[&str]) -> Lobby {
     let mut lobby = with(definition(&[(Owner, "ann"), (Admin, "bob")]));
     for who in people {
@@ -137,7 +137,7 @@ fn who_blocks_a_room_gets_nothing_from_it() {
     }
 }
 
-/// XEP-0313 §6.1.1. Neither of the two learns the address of the other.
+/// XEP-0313 §6.1.1. Neither user learns the other's real JID.
 #[test]
 fn a_private_message_is_in_the_archives_of_both() {
     let mut lobby = with_people(&["cid", "dan"]);
@@ -169,8 +169,8 @@ fn a_private_message_is_in_the_archives_of_both() {
         (nick("cid"), session("dan"), 1),
     ];
     assert_eq!(sent.collect::<Vec<_>>(), expected);
-    // One mark for the whole archive of the user, and one for the room in it. The author has one for
-    // what the other got.
+    // One index key for the user's whole archive, and one for the room within it. The recipient's
+    // copy also has the author's key.
     let kept = applied.ledger.iter();
     let kept = kept.filter(|put| put.ledger == Ledger::Archive);
     let marks = kept.map(|put| put.marks.len());

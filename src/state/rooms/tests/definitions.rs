@@ -1,4 +1,4 @@
-//! What the API and the forms of owners do to a room.
+//! Tests of room definitions, grants and invitations.
 
 use super::*;
 

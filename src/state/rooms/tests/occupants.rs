@@ -1,4 +1,4 @@
-//! What happens inside a room.
+//! Tests of joining, messaging, moderation and leaving.
 
 use super::*;
 use crate::state::messages::Place;
@@ -73,7 +73,7 @@ fn a_nickname_belongs_to_one_user() {
     assert_eq!(
         nicks,
         ["Kid", "Dan"],
-        "who changes the nickname keeps the place"
+        "a nickname change keeps the occupant's position"
     );
 }
 
@@ -255,9 +255,9 @@ fn others_learn_only_of_lost_occupants_who_stay_away() {
         reason: sessions::EndReason::NodeGone,
     };
     assert_eq!(lobby.on_effect(lost).events, []);
-    assert_eq!(lobby.tea().iter().count(), 1, "lists do not have them");
+    assert_eq!(lobby.tea().iter().count(), 1, "lost occupants are not listed");
     let since = lobby.rooms().lost_since().unwrap();
-    // Nobody can take the place of somebody else.
+    // The nickname of a lost occupant stays reserved.
     let taken = Refusal::NicknameTaken("eve".into());
     assert_eq!(lobby.execute(enter("fay", "eve")).unwrap_err(), taken);
     lobby.execute(enter("bob", "bob")).unwrap();

@@ -1,4 +1,4 @@
-//! Members, their reserved nicknames, and who hears of them.
+//! Tests of registration, reserved nicknames and affiliation notices.
 
 use super::*;
 
@@ -88,7 +88,7 @@ fn the_admins_of_a_room_for_members_are_asked() {
     let reserve = moderate("dan", NewRank::Nickname(bare("bob"), Some(nick("Bob"))));
     lobby.execute(reserve).unwrap();
     assert_eq!(lobby.tea().affiliations.holder("Bob"), Some(&bare("bob")));
-    // Members can change their nickname without asking.
+    // Members can change their nickname without approval.
     lobby.execute(register("bob", Some("Robert"))).unwrap();
     assert_eq!(lobby.tea().affiliations.holder("Bob"), None);
 }
@@ -126,7 +126,7 @@ fn occupants_hear_of_new_affiliations_outside() {
         all.collect::<Vec<_>>()
     };
     let unheard = lobby.execute(grant(Member, &["fay"], false)).unwrap();
-    assert_eq!(changed(unheard), [], "nobody is inside");
+    assert_eq!(changed(unheard), [], "the room has no occupants");
     lobby.execute(enter("bob", "Bob")).unwrap();
     let heard = lobby.execute(grant(Member, &["bob", "cid", "fay"], false));
     assert_eq!(changed(heard.unwrap()), [(bare("cid"), Some(Member))]);

@@ -1,4 +1,4 @@
-//! Two replicas of a room agree, whatever is done in it.
+//! Tests that two replicas of a room agree after any sequence of operations.
 
 use std::collections::BTreeMap;
 
@@ -7,12 +7,12 @@ use proptest::sample::select;
 
 use super::*;
 
-/// Something that happens to the room.
+/// An operation on the room.
 #[derive(Clone, Debug)]
 enum Step {
     Command(Box<Command>),
     Say(&'static str),
-    /// A client has gone, or its node has.
+    /// A session ends because its client disconnected or its node went down.
     End(&'static str, sessions::EndReason),
 }
 
@@ -69,7 +69,7 @@ fn take(lobby: &mut Lobby, step: Step) -> Result<Output, Refusal> {
     }
 }
 
-/// A nickname belongs to one user, and a reserved one to nobody else.
+/// Checks that each nickname is used by only one user, and a reserved one only by its holder.
 fn check_nicknames(rooms: &Rooms) {
     for (_, room) in rooms.after("conference.example.org", None) {
         let mut users = BTreeMap::new();
@@ -96,7 +96,7 @@ proptest! {
         let (mut one, mut other) = (room(), room());
         for (at, step) in steps.into_iter().enumerate() {
             if at == cut {
-                // This replica goes on from a snapshot.
+                // This replica continues from a snapshot.
                 let mut restored = Rooms::default();
                 for record in other.rooms().records() {
                     restored.restore(&record).unwrap();

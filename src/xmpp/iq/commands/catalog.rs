@@ -20,21 +20,21 @@ pub enum Action {
     EditAdmins,
     /// Sets a greeting.
     Greet(Greeting),
-    /// Sets the message of the day, and sends it to everybody who is online.
+    /// Sets the message of the day, and sends it to all online users.
     GreetNow,
     DeleteGreeting(Greeting),
 }
 
-/// A kind of users that can be listed and counted.
+/// A category of users that can be listed and counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum People {
     Registered,
     Disabled,
-    /// With a client that is connected.
+    /// Has a session.
     Online,
-    /// With a client at which somebody is.
+    /// Has a session that is available and not away.
     Active,
-    /// Online, but nobody is at any of the clients.
+    /// Online, but not active.
     Idle,
 }
 
@@ -43,7 +43,7 @@ pub struct Command {
     pub action: Action,
     pub node: &'static str,
     pub title: &'static str,
-    /// Without any there is no form.
+    /// The fields of the command's form. If empty, the command has no form.
     pub fields: &'static [Field],
 }
 

@@ -1,4 +1,4 @@
-//! Commands that change something.
+//! Administrative commands that modify state.
 
 use super::{Answer, Request, missing};
 use crate::actions::greetings::{self, Greeting};
@@ -56,10 +56,10 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// A full address is one session, a bare one all sessions of the user.
+    /// A full JID ends one session, a bare JID all sessions of the user.
     pub(super) async fn end_sessions(&self, given: Submitted<'_>) -> Answer {
         let (service, caller) = (self.session.service(), self.session.caller());
-        self.users(given)?; // All of them or none.
+        self.users(given)?; // validates all JIDs before ending any session
         for address in given.all("accountjids") {
             let jid = Jid::parse(&address).map_err(|_| StanzaCondition::JidMalformed)?;
             if jid.resource.is_some() {
@@ -94,7 +94,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// A greeting as it is now.
+    /// The current text of a greeting, as lines.
     pub(super) fn greeting(&self, greeting: Greeting) -> Vec<String> {
         let text = greeting.text(&self.session.service().local());
         let text = text.unwrap_or_default();
@@ -115,7 +115,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// Who is online gets the message of the day at once, and the others when they log in.
+    /// Online users receive the message of the day immediately, all others when they log in.
     pub(super) async fn greet_now(&self, given: Submitted<'_>) -> Answer {
         self.greet(Greeting::OfTheDay, given).await?;
         let (service, caller) = (self.session.service(), self.session.caller());
@@ -131,7 +131,7 @@ impl Request<'_> {
         Ok(None)
     }
 
-    /// The administrators as they are now.
+    /// The current administrators.
     pub(super) fn admins(&self) -> Vec<String> {
         let service = self.session.service();
         let state = service.local();

@@ -1,8 +1,8 @@
-//! Commands of administrators (XEP-0133), as ad-hoc commands (XEP-0050) of the domain, and of an
-//! administrator's own account. They do what the API does.
+//! Service administration (XEP-0133), as ad-hoc commands (XEP-0050) addressed to the domain or to
+//! an administrator's own account. They have the same effect as the REST API.
 //!
-//! Each has one form at most. Nothing is remembered between form and answer, so any node can take
-//! the answer.
+//! Each command has at most one form. No state is kept between sending the form and its submission,
+//! so any node can handle the submission.
 
 mod catalog;
 mod changes;
@@ -17,7 +17,7 @@ use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
 use crate::xmpp::{caps, ns};
 use catalog::{ALL, Action, Command};
 
-/// Which fields the forms have.
+/// The `FORM_TYPE` of all forms.
 const ADMIN: &str = "http://jabber.org/protocol/admin";
 
 fn named(node: Option<&str>) -> Result<Command, StanzaError> {
@@ -25,14 +25,14 @@ fn named(node: Option<&str>) -> Result<Command, StanzaError> {
     Ok(*command.ok_or(StanzaCondition::ItemNotFound)?)
 }
 
-/// What disco says about a command.
+/// The `disco#info` result for a command.
 pub fn info(node: &str) -> Result<Element, StanzaError> {
     let command = named(Some(node))?;
     let identity = caps::identity("automation", "command-node").with_attr("name", command.title);
     Ok(caps::info([identity], &[ns::COMMANDS, ns::DATA]).with_attr("node", node))
 }
 
-/// The commands as disco lists them at this address.
+/// The `disco#items` of all commands at this JID.
 pub fn items(address: &BareJid) -> impl Iterator<Item = Element> {
     ALL.iter().map(move |command| {
         Element::new("item", ns::DISCO_ITEMS)
@@ -79,7 +79,8 @@ impl Request<'_> {
         }
     }
 
-    /// Carries a command out. What has failed is a note for the administrator (XEP-0050 §3.3).
+    /// Executes a command. A failure is reported to the administrator as an error note (XEP-0050
+    /// §3.3).
     async fn complete(&self, command: Command, given: Option<Submitted<'_>>) -> Answer {
         let completed = self.status(command, "completed")?;
         let result = match self.carry_out(command.action, given).await {

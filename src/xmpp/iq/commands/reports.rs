@@ -1,4 +1,4 @@
-//! Commands that show something.
+//! Read-only administrative commands.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::xmpp::forms::{Submitted, report};
 use crate::xmpp::rosters;
 use crate::xmpp::stream::{Element, StanzaError};
 
-/// The most users in one answer.
+/// The maximum number of users in one response.
 const LISTED_MAX: usize = 10_000;
 
 impl People {
@@ -37,7 +37,7 @@ impl People {
         }
     }
 
-    /// All of them, by name.
+    /// The users in this category, ordered by name.
     fn of(self, state: &State) -> Box<dyn Iterator<Item = Localpart> + '_> {
         let registered = state.users.after(None).map(|(name, _)| name.clone());
         match self {
@@ -53,13 +53,13 @@ impl People {
     }
 }
 
-/// Who is online, and whether somebody is at one of the clients.
+/// The online users, and whether each has an active session.
 fn online(state: &State) -> impl Iterator<Item = (Localpart, bool)> {
     let is_active = |one: &Arc<Session>| {
         let presence = &one.presence;
         presence.available && !matches!(presence.show, Show::Away | Show::Xa)
     };
-    // The sessions of one user come together.
+    // The sessions of one user are adjacent.
     let mut sessions = state.sessions.iter().peekable();
     std::iter::from_fn(move || {
         let first = sessions.next()?;
@@ -100,7 +100,8 @@ impl Request<'_> {
         Ok(Some(report.with_child(rosters::list(&state, &address))))
     }
 
-    /// When the newest session began, or the last one ended. Who was never here has no time.
+    /// When the newest session started, or else when the last one ended. Empty for a user who has
+    /// never logged in.
     pub(super) fn last_login(&self, given: Submitted<'_>) -> Answer {
         let (user, state) = (self.first_user(given)?, self.session.service().local());
         let open = state.sessions.of(&user).map(|session| session.opened).max();
@@ -145,7 +146,7 @@ impl Request<'_> {
         Ok(Some(report(ADMIN, fields)))
     }
 
-    /// The account that a report is about. It must be there.
+    /// The account that a report is about, which must exist.
     fn first_user(&self, given: Submitted<'_>) -> Result<Localpart, StanzaError> {
         let user = self.users(given)?.into_iter().next();
         let user = user.ok_or_else(|| missing("the addresses"))?;

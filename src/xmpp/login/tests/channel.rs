@@ -1,8 +1,8 @@
-//! What is offered, and logins that are bound to their connection.
+//! Tests of the offered mechanisms and of channel binding.
 
 use super::*;
 
-/// On a connection that can be bound.
+/// A login on a connection that supports channel binding.
 fn bound() -> Login {
     let binding = |kind, data: &[u8]| ChannelBinding {
         kind,
@@ -42,7 +42,7 @@ fn only_what_fits_the_account_and_the_connection_is_offered() {
     }
 }
 
-/// The answer to a login that signs `data` of its connection.
+/// The response to a login that uses `data` as its channel binding data.
 fn signing(mechanism: &str, header: &str, data: &[u8]) -> Next {
     let (mut login, bare) = (bound(), "n=ann,r=abc");
     let next = login.receive(&auth(mechanism, &format!("{header}{bare}")));
@@ -55,7 +55,7 @@ fn signing(mechanism: &str, header: &str, data: &[u8]) -> Next {
     login.receive(&response(&prove(hash, "pencil", bare, &challenge, &last)))
 }
 
-/// What RFC 5802 §7 calls the error, which is in the text of the failure.
+/// The error's name from RFC 5802 §7, which is the text of the failure.
 fn scram_error(next: &Next) -> String {
     let Next::Send(failure) = next else {
         panic!("{next:?}")

@@ -1,8 +1,8 @@
-//! Logins as XEP-0388 has them: the same mechanisms, and what only a client of today asks for.
+//! Tests of SASL2 (XEP-0388): the same mechanisms, and the inline features.
 
 use super::*;
 
-/// On an encrypted connection, to a client that does not say who it is.
+/// A login on an encrypted connection, for a client that does not name its account.
 fn login() -> Login {
     of(Offer::new(&BOTH, Vec::new(), true).extended(false, false))
 }
@@ -37,7 +37,7 @@ fn data(element: &Element) -> String {
     String::from_utf8(STANDARD.decode(element.text().as_ref()).unwrap()).unwrap()
 }
 
-/// Logs in with SCRAM-SHA-1, up to the answer to the proof.
+/// Runs a SCRAM-SHA-1 exchange up to the response to the proof.
 fn scram(login: &mut Login, more: Option<Element>) -> Next {
     let (hash, bare) = (ScramHash::Sha1, "n=ann,r=abc");
     let first = authenticate("SCRAM-SHA-1", format!("n,,{bare}")).with_children(more);
@@ -137,7 +137,8 @@ fn a_client_makes_better_keys_for_an_account_with_weak_ones() {
     assert_eq!(keys.weak, credential(ScramHash::Sha1));
     assert!(keys.better.verify("pencil") && !keys.better.verify("pencils"));
     assert!(matches!(login.upgraded(), Next::Done(..)));
-    // Whoever has them already is not asked, nor is a client that cannot make them.
+    // No upgrade for an account that has strong credentials, or for a client that does not support
+    // it.
     assert!(matches!(
         scram(&mut self::login(), Some(upgrade())),
         Next::Done(..)

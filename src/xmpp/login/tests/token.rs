@@ -1,4 +1,4 @@
-//! Logins with a token (XEP-0484).
+//! Tests of FAST token authentication (XEP-0484).
 
 use super::extensible::{authenticate, failure};
 use super::*;
@@ -22,7 +22,7 @@ fn sign(token: &str, who: &str, channel: &str) -> Vec<u8> {
     ScramHash::Sha256.hmac(token.as_bytes(), format!("{who}{channel}").as_bytes())
 }
 
-/// The answer to somebody who shows `token`, when the device has `tokens`.
+/// The response to a client that presents `token`, when the device has `tokens`.
 fn show(
     mechanism: &str,
     channel: &str,
@@ -79,7 +79,7 @@ fn other_tokens_do_not() {
     for (mechanism, channel, token) in [
         ("HT-SHA-256-EXPR", "this connection", "wrong"),
         ("HT-SHA-256-EXPR", "another connection", "right"),
-        // It was given for a mechanism that binds.
+        // The token was issued for a mechanism with channel binding.
         ("HT-SHA-256-NONE", "", "right"),
     ] {
         let next = show(mechanism, channel, token, &tokens, fast());

@@ -1,4 +1,4 @@
-//! Sized commands for users and what they keep: groups, rosters, block lists, vCards and private XML.
+//! Sized commands for users and their data: groups, rosters, block lists, vCards and private XML.
 
 use super::*;
 use crate::base::clock::Timestamp;

@@ -122,7 +122,7 @@ fn session_builders() -> Vec<Builder> {
             })
         },
         |input| {
-            // The crowd needs three entries for each user.
+            // The fixture uses three log entries per user.
             let activity = |number| sessions::Activity {
                 jid: client(number),
                 serial: input.serial + 3 * number as u64,

@@ -18,14 +18,14 @@ use serde_json::{Value, json};
 
 use super::*;
 
-/// Both are beyond the budget, so that the budget or the state sets the limit.
+/// Both exceed the budget, so that the budget or the state sets the limit.
 const COUNT_MAX: usize = 16 << 10;
 const TEXT_MAX: usize = 4 << 20;
 /// The search for the largest admitted size ends within 1/64 of these.
 const SEARCH_STEPS: usize = 64;
 /// The length of the lists that [`populated`] adds.
 const SETUP_COUNT: usize = 250;
-/// How many log entries build a [`Crowd`].
+/// The number of log entries that build a [`LargeState`].
 const CROWD_ENTRIES: u64 = 5 + 3 * ONLINE as u64;
 
 /// Commands without a list or free text, which change one small record. Random commands cover them.
@@ -44,7 +44,7 @@ const FIXED_SIZE: &str = "Audit::Note Audit::Expire Audit::BeginImport Audit::En
 struct Input {
     count: usize,
     text: usize,
-    /// Of the first user's session.
+    /// The serial of the first user's session.
     serial: u64,
 }
 
@@ -65,7 +65,7 @@ impl Input {
         (0..self.count).map(item).collect()
     }
 
-    /// Everybody but the first user, beginning with those who are online.
+    /// All users but the first, starting with those who are online.
     fn others(self) -> impl Iterator<Item = BareJid> {
         static USERS: LazyLock<Vec<BareJid>> =
             LazyLock::new(|| (1..=COUNT_MAX).map(user).collect());
@@ -129,7 +129,7 @@ fn removals() -> Vec<Builder> {
     ]
 }
 
-/// A [`Crowd`] with something for every command to change.
+/// A [`LargeState`] with something for every command to change.
 fn populated() -> Crowd {
     let mut crowd = Crowd::new();
     assert_eq!(crowd.world.state.index, CROWD_ENTRIES);
@@ -152,14 +152,14 @@ fn populated() -> Crowd {
     crowd
 }
 
-/// Such as `Users::Create`.
+/// The command's collection and variant, such as `Users::Create`.
 fn kind(command: &Command) -> String {
     let text = format!("{command:?}");
     let mut names = text.split(|c: char| !c.is_alphanumeric());
     format!("{}::{}", names.next().unwrap(), names.next().unwrap())
 }
 
-/// Serde names all variants of an enum when it meets an unknown one.
+/// All command kinds, taken from the variants that serde lists when it rejects an unknown one.
 fn every_kind() -> BTreeSet<String> {
     let variants = |unknown: Value| -> Vec<String> {
         let error = serde_json::from_value::<Command>(unknown).unwrap_err();
@@ -226,7 +226,7 @@ fn sent_bytes(applied: &Applied, state: &State) -> usize {
     applied.events.iter().map(of_event).sum()
 }
 
-/// Applies the command, and says which part of `allowed` it exceeded.
+/// Applies the command and reports which limits of `allowed` it exceeded.
 fn apply_within(world: &mut World, command: Command, allowed: Cost) -> (Applied, Vec<String>) {
     let entry = LogEntry::from(arbitrary::command(command.clone()));
     let applied = world.apply(command);
@@ -250,7 +250,7 @@ fn apply_within(world: &mut World, command: Command, allowed: Cost) -> (Applied,
     (applied, exceeded.collect())
 }
 
-/// Applies the largest command that both the budget and the state accept to a copy of the crowd.
+/// Applies the largest command that both the budget and the state accept to a copy of the state.
 fn check_maximal(crowd: &Crowd, build: Builder, input: Input) -> Result<(), String> {
     let mut input = largest_admitted(crowd, build, input);
     loop {

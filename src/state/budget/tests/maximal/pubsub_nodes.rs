@@ -1,4 +1,4 @@
-//! Sized commands for publish-subscribe.
+//! Sized commands for PubSub.
 
 use super::*;
 use crate::base::clock::Timestamp;

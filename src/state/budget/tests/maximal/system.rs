@@ -5,7 +5,7 @@ use crate::base::clock::Timestamp;
 use crate::base::position::{Life, Position};
 use crate::state::{Authority, devices, files, keys, properties, services, webhooks};
 
-/// A job and a webhook are named by the index of the entry that creates them.
+/// The ID of a job or webhook is the index of the log entry that creates it.
 const JOB: u64 = CROWD_ENTRIES + 1;
 const WEBHOOK: u64 = CROWD_ENTRIES + 2;
 
