@@ -9,13 +9,12 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
+pub use views::wait_for;
 
 use crate::dice::Dice;
 use crate::node::{Launched, Node, SECRET, serve_at};
 use crate::proxy::{Network, ip};
 use crate::rest::Client;
-
-pub use views::wait_for;
 
 /// The cluster secret of every test.
 pub const CLUSTER_SECRET: &str = "test-cluster-secret-0123";

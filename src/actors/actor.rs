@@ -5,8 +5,7 @@
 use std::marker::PhantomData;
 
 use actix::{Actor, Context as ActorContext, Handler, Message, MessageResult};
-
-use crate::state::{Collection, Context, Report, Task};
+use hearth_state::{Collection, Context, Report, Task};
 
 #[derive(Debug)]
 pub struct CollectionActor<C>(pub C);

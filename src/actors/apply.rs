@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use bytes::Bytes;
+use hearth_state::requests::Requests;
+use hearth_state::{Applied, CollectionId, Event, LogEntry, State, Transaction};
 use tokio::sync::Mutex;
 
 use super::mailboxes::Mailboxes;
 use super::marks::Marks;
 use super::replica::{BatchObserver, FatalError};
 use super::updates::{Subscriber, Update, Updates};
-use crate::state::requests::Requests;
-use crate::state::{Applied, CollectionId, Event, LogEntry, State, Transaction};
 
 /// The published state, for readers.
 pub type Views = Arc<ArcSwap<State>>;

@@ -9,6 +9,9 @@ use std::sync::Arc;
 use std::sync::mpsc;
 
 use bytes::Bytes;
+use hearth_state::files::FileHash;
+use hearth_state::messages::Erased;
+use hearth_state::{Ledger, State};
 use tokio::sync::oneshot;
 
 use super::apply::{ApplyContext, Views};
@@ -16,9 +19,6 @@ use super::mailboxes::Mailboxes;
 use super::marks::Marks;
 use super::replica::{BatchObserver, FatalError, FrozenState, Replica};
 use super::updates::Updates;
-use crate::state::files::FileHash;
-use crate::state::messages::Erased;
-use crate::state::{Ledger, State};
 
 /// All actors of this node. Dropping it stops them.
 #[derive(Debug)]

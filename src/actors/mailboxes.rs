@@ -6,22 +6,22 @@ use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
 use actix::{Actor, Addr, MailboxError};
+use hearth_state::{CollectionId, Context, Report, State, Step, collections};
 
 use super::actor::{CollectionActor, Copy, Perform, Replace};
 use super::replica::FatalError;
-use crate::state::{CollectionId, Context, Report, State, Step, collections};
 
 macro_rules! mailboxes {
     ($($module:ident: $Collection:ident = $number:literal,)*) => {
         #[derive(Debug)]
         pub struct Mailboxes {
-            $($module: Addr<CollectionActor<crate::state::$module::$Collection>>,)*
+            $($module: Addr<CollectionActor<hearth_state::$module::$Collection>>,)*
         }
 
         impl Mailboxes {
             /// Starts all actors on the calling thread, with empty collections.
             pub fn start() -> Self {
-                Self { $($module: CollectionActor(crate::state::$module::$Collection::default()).start(),)* }
+                Self { $($module: CollectionActor(hearth_state::$module::$Collection::default()).start(),)* }
             }
 
             /// Executes a step on the actor that owns its collection.

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::state::State;
+use hearth_state::State;
 
 /// States share structure, so a snapshot costs only the memory of what has changed since.
 const COUNT_MAX: usize = 128;

@@ -7,11 +7,10 @@ use std::future::Future;
 use std::ops::Range;
 
 use bytes::Bytes;
-
-pub use crate::state::Applied;
-use crate::state::Ledger;
-use crate::state::files::FileHash;
-use crate::state::messages::Erased;
+pub use hearth_state::Applied;
+use hearth_state::Ledger;
+use hearth_state::files::FileHash;
+use hearth_state::messages::Erased;
 
 /// A broken invariant. The state can no longer be trusted, so the node must stop.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -2,14 +2,14 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use bytes::Bytes;
+use hearth_base::formats;
+use hearth_state::testing::{arbitrary, name};
+use hearth_state::{Event, Proposal, State, nodes, users};
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 use tokio::runtime::{Builder, Runtime};
 
 use super::{Actors, Applied, BatchObserver, Replica, Update, Updates};
-use crate::base::formats;
-use crate::state::tests::{arbitrary, name};
-use crate::state::{Event, Proposal, State, nodes, users};
 
 /// Collects the results of a batch.
 struct Keep(Vec<Applied>);
@@ -33,7 +33,7 @@ fn runtime() -> Runtime {
 /// Applies proposals, starting at index `first`.
 async fn apply(actors: &Actors, first: u64, proposals: &[Proposal]) -> Vec<Applied> {
     let entry = |(index, proposal): (u64, &Proposal)| {
-        let entry = crate::state::LogEntry::from(proposal.clone());
+        let entry = hearth_state::LogEntry::from(proposal.clone());
         (index, Bytes::from(entry.encode().unwrap()))
     };
     let entries: Vec<_> = (first..).zip(proposals).map(entry).collect();
@@ -111,7 +111,7 @@ fn applying_waits_for_a_slow_subscriber() {
         let writer = async {
             for index in 1..=100 {
                 let mut proposal = create(&format!("u{index}"));
-                proposal.id = Some(crate::state::RequestId(uuid::Uuid::from_u128(index.into())));
+                proposal.id = Some(hearth_state::RequestId(uuid::Uuid::from_u128(index.into())));
                 apply(&actors, index, &[proposal]).await;
             }
         };

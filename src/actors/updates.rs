@@ -6,9 +6,8 @@
 
 use std::sync::Arc;
 
+use hearth_state::{Event, State};
 use tokio::sync::mpsc;
-
-use crate::state::{Event, State};
 
 const WAITING_MAX: usize = 64;
 

@@ -28,7 +28,7 @@ pub const OLDEST: u8 = 1;
 
 /// The newest format that is read and written. Tests have one more with the same contents, to test
 /// upgrades.
-pub const NEWEST: u8 = if cfg!(test) { 4 } else { 3 };
+pub const NEWEST: u8 = 3;
 
 thread_local! {
     /// The format that this thread is currently encoding or decoding.

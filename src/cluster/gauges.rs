@@ -1,9 +1,8 @@
 //! Reads Raft's state for the Prometheus metrics.
 
+use hearth_base::telemetry::metrics::LEADER_CHANGES;
+use hearth_raft::{Node, NodeId};
 use openraft::async_runtime::WatchReceiver;
-
-use crate::raft::{Node, NodeId};
-use crate::telemetry::metrics::LEADER_CHANGES;
 
 #[derive(Clone)]
 pub struct Gauges {
@@ -73,6 +72,6 @@ impl Gauges {
     }
 }
 
-fn index(id: &Option<crate::raft::LogId>) -> u64 {
+fn index(id: &Option<hearth_raft::LogId>) -> u64 {
     id.map_or(0, |id| id.index)
 }

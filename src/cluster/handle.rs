@@ -6,12 +6,19 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hearth_actors::{Marks, Views};
+use hearth_base::config;
+use hearth_base::formats;
+use hearth_raft::{Node, NodeId};
+use hearth_state::nodes::Command as Nodes;
+use hearth_transport::cluster::{DrainRequest, RemoveRequest, TransferRequest};
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tonic::Code;
 use uuid::Uuid;
 
+use super::PeerClient;
 use super::files::{Change, FileGauges, FileGuard};
 use super::liveness::announcement::Announcer;
 use super::liveness::failover::{FastFailover, Suspicion};
@@ -24,19 +31,11 @@ use super::membership::heartbeats::HeartbeatTable;
 use super::membership::plan::Timeouts;
 use super::membership::reconciler::Reconciler;
 use super::openraft_group::OpenraftGroup;
-use super::quota::Quotas;
 use super::raft_group::{RaftCallError, RaftClient, RaftMember};
+use super::rate_limit::Quotas;
 use super::relay::Relay;
 use super::rpc::batching::CoalescedQuery;
 use super::uploads::Uploads;
-use crate::actors::{Marks, Views};
-use crate::base::formats;
-use crate::config;
-use crate::raft::{Node, NodeId};
-use crate::state::nodes::Command as Nodes;
-use crate::wire::cluster::{DrainRequest, RemoveRequest, TransferRequest};
-
-use super::PeerClient;
 
 /// How long clients wait for this node's startup to be recorded in the log.
 const ANNOUNCING: Duration = Duration::from_secs(5);
@@ -322,7 +321,7 @@ impl Cluster {
         }
     }
 
-    fn way(&self, leader: NodeId) -> Result<(&PeerClient, crate::raft::Address), AdminError> {
+    fn way(&self, leader: NodeId) -> Result<(&PeerClient, hearth_raft::Address), AdminError> {
         let not_now = || AdminError::NotNow("the leader cannot be reached".to_owned());
         Ok((
             self.group.calls().map_err(|_| not_now())?,

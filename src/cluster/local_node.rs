@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use hearth_actors::Views;
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Domain;
+use hearth_state::nodes::Command as Nodes;
+use hearth_state::{Authority, Command, LogEntry, Proposal, RequestId};
 use uuid::Uuid;
 
 use super::raft_group::{RaftCallError, RaftClient};
-use crate::actors::Views;
-use crate::base::clock::Timestamp;
-use crate::base::jid::Domain;
-use crate::state::nodes::Command as Nodes;
-use crate::state::{Authority, Command, LogEntry, Proposal, RequestId};
 
 const DOMAIN: &str = "xmpp.domain";
 

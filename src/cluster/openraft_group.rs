@@ -5,6 +5,9 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::system::uptime;
+use hearth_raft::{Address, ElectionHints, Node, NodeId, Payload, PeerAddresses};
+use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
@@ -20,9 +23,6 @@ use super::raft_group::{
 };
 use super::rpc::batching::CoalescedQuery;
 use super::rpc::client::PeerClient;
-use crate::base::system::uptime;
-use crate::raft::{Address, ElectionHints, Node, NodeId, Payload, PeerAddresses};
-use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 
 /// The maximum wait in [`RaftClient::backoff`].
 const BACKOFF: Duration = Duration::from_millis(25);
@@ -397,17 +397,18 @@ mod tests {
     use std::sync::Arc;
     use std::time::Instant;
 
+    use hearth_actors::Actors;
+    use hearth_base::config::Store;
+    use hearth_raft::StartMode;
+
     use super::*;
-    use crate::actors::Actors;
-    use crate::config::Store;
-    use crate::raft::{self, StartMode};
 
     /// A stopping node still tries to reach its peers, and must not busy-loop while doing so.
     #[tokio::test(flavor = "multi_thread")]
     async fn backoff_waits_although_raft_has_stopped() {
         let (dir, store) = (tempfile::tempdir().unwrap(), Store::default());
         let actors = Arc::new(Actors::start().unwrap());
-        let node = raft::open(dir.path(), &store, actors, StartMode::Standalone)
+        let node = hearth_raft::open(dir.path(), &store, actors, StartMode::Standalone)
             .await
             .unwrap();
         let members = OpenraftGroup::alone(node.clone());

@@ -9,13 +9,12 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_raft::{Address, ElectionHints, NodeId, PeerAddresses};
+use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::errors::RaftError;
 use openraft::impls::BasicNode;
 use openraft::{ChangeMembers, RaftTypeConfig};
 use uuid::Uuid;
-
-use crate::raft::{Address, ElectionHints, NodeId, PeerAddresses};
-use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 
 /// A member in the Raft membership configuration.
 #[derive(Clone, Debug)]

@@ -10,6 +10,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use hearth_raft::NodeId;
+use hearth_transport::relay::relay_client::RelayClient;
+use hearth_transport::relay::relay_server::{Relay as Receives, RelayServer};
+use hearth_transport::relay::{Delivered, Parcels};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -19,10 +23,6 @@ use super::Cluster;
 use super::raft_group::{RaftClient, RaftMember};
 use super::rpc::client::LONGEST_MESSAGE;
 use super::server::for_member;
-use crate::raft::NodeId;
-use crate::wire::relay::relay_client::RelayClient;
-use crate::wire::relay::relay_server::{Relay as Receives, RelayServer};
-use crate::wire::relay::{Delivered, Parcels};
 
 /// The maximum number of parcels queued for one node.
 const PARCELS_MAX: usize = 4096;

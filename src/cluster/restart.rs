@@ -3,7 +3,7 @@
 //! The console and the CLI share this rule, because following two different ones could take two
 //! nodes down at once.
 
-use crate::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::health::{Check, Severity};
 
 /// The maximum lag, in log entries, of a node that counts as caught up.
 pub const BEHIND_MAX: u64 = 1000;

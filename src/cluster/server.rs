@@ -5,6 +5,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
+use hearth_base::ids::process;
+use hearth_base::telemetry::recent;
+use hearth_raft::{Identity, NodeId, Payload};
+use hearth_transport::cluster::cluster_server::{Cluster as Calls, ClusterServer};
+use hearth_transport::cluster::{
+    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
+    JoinResponse, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
+    ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse, ShareRequest,
+    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
+    TransferRequest, TransferResponse, join_response,
+};
+use hearth_transport::{NodeName, Peer};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -16,18 +28,6 @@ use super::membership::heartbeats::{DUPLICATE_PROCESS, receive_heartbeat};
 use super::raft_group::{HeartbeatError, RaftClient, RaftMember, confirmed};
 use super::rpc::client::LONGEST_MESSAGE;
 use super::{Cluster, OpenraftGroup};
-use crate::base::ids::process;
-use crate::raft::{Identity, NodeId, Payload};
-use crate::telemetry::recent;
-use crate::wire::cluster::cluster_server::{Cluster as Calls, ClusterServer};
-use crate::wire::cluster::{
-    Answer, Answers, DrainRequest, DrainResponse, HeartbeatRequest, HeartbeatResponse, JoinRequest,
-    JoinResponse, PingRequest, PingResponse, ProbeRequest, ProbeResponse, Proposals,
-    ReadIndexRequest, ReadIndexResponse, RemoveRequest, RemoveResponse, ShareRequest,
-    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, SuspectsResponse,
-    TransferRequest, TransferResponse, join_response,
-};
-use crate::wire::{NodeName, Peer};
 
 /// How many batches of proposal responses may be queued for sending.
 const WAITING: usize = 64;

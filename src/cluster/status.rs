@@ -6,24 +6,25 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
+use hearth_base::clock::{self, Timestamp};
+use hearth_base::formats;
+use hearth_base::telemetry::health::{Finding, Findings, Severity};
+use hearth_base::telemetry::metrics::process;
+use hearth_base::telemetry::metrics::xmpp::CERTIFICATE_END;
+use hearth_base::telemetry::recent;
+use hearth_base::worker::{WorkerStatus, Workers};
+use hearth_raft::NodeId;
+use hearth_state::State;
+use hearth_state::nodes::Command as Nodes;
+use hearth_transport::cluster as wire;
+use hearth_transport::cluster::{StatusRequest, StatusResponse};
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::raft_group::{GroupMember, RaftClient, RaftMember};
-use super::{Cluster, RaftCallError, local_node, verdict};
-use crate::base::clock::{self, Timestamp};
-use crate::base::formats;
-use crate::base::worker::{WorkerStatus, Workers};
-use crate::raft::NodeId;
-use crate::state::State;
-use crate::state::nodes::Command as Nodes;
-use crate::telemetry::health::{Finding, Findings, Severity};
-use crate::telemetry::metrics::process;
-use crate::telemetry::metrics::xmpp::CERTIFICATE_END;
-use crate::telemetry::recent;
-use crate::wire::cluster::{self as wire, StatusRequest, StatusResponse};
+use super::{Cluster, RaftCallError, health_report, local_node};
 
 /// How long a node may take to respond.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -117,7 +118,7 @@ impl Overview {
     pub fn names(&self) -> Vec<String> {
         let members = self.members.iter();
         let nodes = members.map(|one| (one.host.as_deref(), one.address.as_deref(), one.id));
-        verdict::names(&nodes.collect::<Vec<_>>())
+        health_report::names(&nodes.collect::<Vec<_>>())
     }
 
     /// The next store format upgrade; `None` if no member supports a newer format.

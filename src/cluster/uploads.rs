@@ -10,6 +10,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
+use hearth_base::ids::random_bytes;
+use hearth_raft::NodeId;
+use hearth_state::files::FileHash;
+use hearth_store::NotReceived;
+use hearth_transport::files::TakeRequest;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 use tokio_stream::wrappers::ReceiverStream;
@@ -18,10 +23,6 @@ use tonic::Status;
 use super::Cluster;
 use super::files::{KEEPING, Pieces, keeping_time, name};
 use super::raft_group::{RaftClient, RaftMember};
-use crate::base::ids::random_bytes;
-use crate::raft::{NodeId, NotReceived};
-use crate::state::files::FileHash;
-use crate::wire::files::TakeRequest;
 
 /// How many chunks of an upload are buffered for the other node.
 const WAITING: usize = 4;

@@ -9,7 +9,7 @@ use actix_web::http::header;
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 
-use super::headers;
+use super::server::headers;
 
 pub struct Asset {
     pub name: String,

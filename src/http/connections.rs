@@ -13,9 +13,8 @@ use std::time::{Duration, Instant};
 
 use actix_web::dev::Extensions;
 use actix_web::rt::net::TcpStream as Socket;
+use hearth_base::telemetry::metrics::Bound;
 use tokio_rustls::server::TlsStream;
-
-use crate::telemetry::metrics::Bound;
 
 /// How often to check for idle connections.
 const ROUND: Duration = Duration::from_secs(1);

@@ -7,9 +7,8 @@ use actix_web::http::header;
 use actix_web::web::Payload;
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
+use hearth_base::telemetry::metrics::Bound;
 use tokio::time::timeout;
-
-use crate::telemetry::metrics::Bound;
 
 /// Why a body was not read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

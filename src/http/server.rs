@@ -17,6 +17,7 @@ use actix_web::dev::{self, AppConfig, Extensions, ServerHandle, ServiceFactory, 
 use actix_web::rt::net::{TcpStream, UnixStream};
 use actix_web::web::{self, Data, Payload};
 use actix_web::{App, HttpRequest, HttpResponse};
+use hearth_base::system;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
@@ -27,7 +28,6 @@ use super::body::{Guarded, share};
 use super::connections::{Connection, Connections};
 use super::local::LocalUser;
 use super::stream::Stream;
-use crate::base::system;
 
 /// The name of the listener in logs.
 const NAME: &str = "http";

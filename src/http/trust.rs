@@ -3,9 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use hearth_base::system::TRUSTED_CERTIFICATES;
 use ureq::tls::{PemItem, RootCerts, TlsConfig, parse_pem};
-
-use crate::base::system::TRUSTED_CERTIFICATES;
 
 /// Trusts the certificates in the file `ca`, or else the system's.
 ///

@@ -265,7 +265,7 @@ mod tests {
     use tokio_rustls::TlsAcceptor;
 
     use super::*;
-    use crate::ldap::trusting;
+    use crate::trusting;
 
     /// The result of connecting to a server at `localhost` whose certificate is for `name` and
     /// expires at the end of `year`.

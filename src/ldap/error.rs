@@ -69,7 +69,9 @@ impl LdapError {
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
                 "is for another name".into()
             }
-            CertificateError::UnknownIssuer => "was not issued by a CA that this node trusts".into(),
+            CertificateError::UnknownIssuer => {
+                "was not issued by a CA that this node trusts".into()
+            }
             why if why.to_string().contains("CaUsedAsEndEntity") => {
                 "is a CA certificate (basicConstraints CA:TRUE), not a server certificate".into()
             }

@@ -4,12 +4,11 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use hearth_base::system::TRUSTED_CERTIFICATES;
 use rustls::crypto::ring as provider;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use rustls::{ClientConfig, RootCertStore, version};
-
-use crate::base::system::TRUSTED_CERTIFICATES;
 
 /// Trusts the CA certificates in this file, or else the system's.
 ///

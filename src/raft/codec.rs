@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use bytes::Bytes;
+use hearth_store::engine::damaged;
 use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::storage::damaged;
 use super::types::{
     Entry, LeaderId, LogId, Membership, Payload, SnapshotMeta, StoredMembership, Vote,
 };

@@ -8,11 +8,11 @@ use std::future::Future;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use hearth_base::config::Store;
 use tokio::sync::{Notify, watch};
 use tokio::time::timeout;
 
 use super::retention::{KeptLog, LogPart};
-use crate::config::Store;
 
 /// The minimum time between two snapshots, unless the log grows very fast.
 const MIN_INTERVAL: Duration = Duration::from_secs(180);

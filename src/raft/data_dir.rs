@@ -21,14 +21,15 @@ use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::files::FILES;
+use hearth_store::engine::{Engine, LedgerReader, damaged};
+use hearth_store::file_ownership::{Lock, first_forbidden};
+use hearth_store::files::FILES;
+use hearth_store::writer::Writer;
+
 use super::identity::{FILE, Identity};
 use super::log_store::{CacheLimits, RecoveredLog};
-use super::ownership::{Lock, first_forbidden};
 use super::snapshot::SnapshotStore;
-use super::storage::{Engine, LedgerReader, damaged};
 use super::types::NodeId;
-use super::writer::Writer;
 
 const LOG: &str = "log";
 const SNAPSHOTS: &str = "snapshots";

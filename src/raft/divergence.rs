@@ -15,17 +15,17 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use bytes::Bytes;
+use hearth_actors::Replica;
+use hearth_state::Ledger;
+use hearth_state::messages::is_same_message;
+use hearth_store::engine::Space;
+use hearth_store::index_keys;
 use tonic::Status;
 
 use super::data_dir::OpenError;
 use super::log_store::LogStore;
-use super::marks;
 use super::node::RaftNode;
-use super::storage::Space;
 use super::types::{LogId, Vote};
-use crate::actors::Replica;
-use crate::state::Ledger;
-use crate::state::messages::is_same_message;
 
 const FILE: &str = "diverged";
 
@@ -160,7 +160,7 @@ impl<R: Replica> SnapshotCheck<R> {
             return Ok(());
         }
         let theirs = match space {
-            Space::Archive => marks::split(value.clone())?.0,
+            Space::Archive => index_keys::split(value.clone())?.0,
             _ => value.clone(),
         };
         let ours = self.node.ledgers().get(space, key)?;
@@ -233,7 +233,7 @@ pub(super) fn clear(dir: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::raft::types::LeaderId;
+    use crate::types::LeaderId;
 
     fn at(term: u64, index: u64) -> LogId {
         LogId {

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use hearth_base::clock::Timestamp;
+use hearth_state::LogEntry;
 use openraft::EntryPayload;
 
 use super::types::Entry;
-use crate::base::clock::Timestamp;
-use crate::state::LogEntry;
 
 /// Metadata only: no secrets and no message texts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl EntryInfo {
 
     /// Whether a newer release wrote the entry. Nothing is wrong with such an entry.
     pub(super) fn needs_newer_release(&self) -> bool {
-        self.format > Some(crate::base::formats::NEWEST)
+        self.format > Some(hearth_base::formats::NEWEST)
     }
 }
 

@@ -9,12 +9,12 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::random_uuid;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::types::NodeId;
-use crate::base::clock::Timestamp;
-use crate::base::ids::random_uuid;
 
 pub const FILE: &str = "node.json";
 

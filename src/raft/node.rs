@@ -3,6 +3,17 @@
 use std::io;
 use std::sync::Arc;
 
+use hearth_actors::Replica;
+use hearth_base::telemetry::health::Findings;
+use hearth_base::worker::Workers;
+use hearth_state::Ledger;
+use hearth_store::engine::LedgerReader;
+use hearth_store::file_ownership::Lock;
+use hearth_store::files::FileStore;
+use hearth_store::index::ArchiveIndex;
+use hearth_store::index_keys::LedgerValues;
+use hearth_store::tables::Ledgers;
+use hearth_store::writer::Writer;
 use openraft::async_runtime::WatchReceiver;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
@@ -10,23 +21,12 @@ use tokio::task::JoinHandle;
 use super::crash_loop::ApplyTracker;
 use super::divergence::DivergenceGuard;
 use super::election_hints::ElectionHints;
-use super::files::FileStore;
 use super::identity::Identity;
-use super::index::ArchiveIndex;
-use super::ledgers::Ledgers;
-use super::marks::LedgerValues;
-use super::ownership::Lock;
 use super::peer_addresses::PeerAddresses;
 use super::progress::Progress;
 use super::snapshot::SnapshotStore;
 use super::state_machine::StateMachine;
-use super::storage::LedgerReader;
 use super::types::TypeConfig;
-use super::writer::Writer;
-use crate::actors::Replica;
-use crate::base::worker::Workers;
-use crate::state::Ledger;
-use crate::telemetry::health::Findings;
 
 /// openraft's handle for this node.
 pub type Raft<R> = openraft::Raft<TypeConfig, StateMachine<R>>;

@@ -84,8 +84,9 @@ impl Progress {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use futures_util::FutureExt;
+
+    use super::*;
 
     #[tokio::test]
     async fn a_task_waits_for_its_index_and_no_longer() {

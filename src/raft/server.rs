@@ -5,26 +5,27 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::{Stream, StreamExt, stream};
+use hearth_actors::Replica;
+use hearth_state::Ledger;
+use hearth_store::engine;
+use hearth_transport::raft::raft_server::{Raft, RaftServer};
+use hearth_transport::raft::snapshot_part::Part;
+use hearth_transport::raft::{
+    AppendRequest, AppendResponse, LedgerEndsRequest, LedgerEndsResponse, SnapshotPart,
+    SnapshotResponse, TransferRequest, TransferResponse, VoteRequest, VoteResponse,
+};
+use hearth_transport::{NodeName, Peer};
 use openraft::Snapshot;
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::{mpsc, oneshot};
 use tonic::{Request, Response, Status, Streaming};
 
+use super::codec;
 use super::divergence::SnapshotCheck;
 use super::network::{MAX_MESSAGE, convert};
 use super::node::RaftNode;
 use super::snapshot::{SnapshotFile, SnapshotReceiver, ledger_space};
 use super::types::{NodeId, SnapshotMeta, TypeConfig};
-use super::{codec, storage};
-use crate::actors::Replica;
-use crate::state::Ledger;
-use crate::wire::raft::raft_server::{Raft, RaftServer};
-use crate::wire::raft::snapshot_part::Part;
-use crate::wire::raft::{
-    AppendRequest, AppendResponse, LedgerEndsRequest, LedgerEndsResponse, SnapshotPart,
-    SnapshotResponse, TransferRequest, TransferResponse, VoteRequest, VoteResponse,
-};
-use crate::wire::{NodeName, Peer};
 
 /// How many received snapshot parts may wait to be written.
 const QUEUE: usize = 4;
@@ -256,15 +257,15 @@ fn write<R: Replica>(
         match part.part {
             Some(Part::File(bytes)) => receiver.add_file_part(&bytes)?,
             Some(Part::Records(records)) => {
-                let space = u8::try_from(records.space).map_err(storage::damaged)?;
+                let space = u8::try_from(records.space).map_err(engine::damaged)?;
                 for record in &records.records {
                     check.record(ledger_space(space)?, record.key, &record.value)?;
                     receiver.add_record(space, record.key, &record.value)?;
                 }
             }
             Some(Part::End(true)) => return receiver.finish(meta),
-            _ => return Err(storage::damaged("an unknown part of a snapshot")),
+            _ => return Err(engine::damaged("an unknown part of a snapshot")),
         }
     }
-    Err(storage::damaged("the snapshot is truncated"))
+    Err(engine::damaged("the snapshot is truncated"))
 }

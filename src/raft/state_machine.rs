@@ -10,6 +10,14 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures_util::{FutureExt, Stream, TryStreamExt};
+use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
+use hearth_base::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
+use hearth_state::Ledger;
+use hearth_store::expired_ranges::GivenUp;
+use hearth_store::index::ArchiveIndex;
+use hearth_store::sweeper::UsedPayloads;
+use hearth_store::tables::{Ledgers, StagedWrites};
+use hearth_store::writer::Writer;
 use openraft::storage::{
     EntryResponder, RaftLogReader, RaftLogStorage, RaftSnapshotBuilder, RaftStateMachine,
 };
@@ -18,18 +26,10 @@ use tokio::sync::watch;
 
 use super::compaction::{LogGrowth, LogSize};
 use super::crash_loop::ApplyTracker;
-use super::given_up::GivenUp;
-use super::index::ArchiveIndex;
-use super::ledgers::{Ledgers, StagedWrites};
 use super::log_store::LogStore;
 use super::progress::Progress;
 use super::snapshot::{SnapshotFile, SnapshotStore, StoredSnapshot};
-use super::sweeper::UsedPayloads;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig};
-use super::writer::Writer;
-use crate::actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
-use crate::state::Ledger;
-use crate::telemetry::metrics::{APPLY_ENTRIES, APPLY_TIME, SNAPSHOT_TIME};
 
 /// Maximum number of entries applied before they are published to readers.
 const MAX_BATCH: u64 = 1024;
@@ -273,7 +273,7 @@ impl<R: Replica> RaftStateMachine<TypeConfig> for StateMachine<R> {
             self.deps.index.distrust();
             self.deps
                 .ledgers
-                .import(&self.deps.writer, received.clone())
+                .import(&self.deps.writer, received.records()?)
                 .await?;
             self.deps.given_up.imported();
         }

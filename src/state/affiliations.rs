@@ -4,13 +4,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::groupjid;
+use hearth_base::jid::{BareJid, Domain, Resource};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::base::groupjid;
-use crate::base::jid::{BareJid, Domain, Resource};
 
 /// How many users and groups can have an affiliation with one room.
 pub const AFFILIATES_MAX: usize = 20_000;

@@ -6,13 +6,13 @@
 //! The oldest entries can expire. The state then keeps the hash of the last expired entry as the
 //! anchor of the chain.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::{self, OLDEST, Since};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
-use crate::base::clock::Timestamp;
-use crate::base::formats::{self, OLDEST, Since};
 
 /// The longest summary, in characters. A longer one is truncated and ends in `...`.
 pub const SUMMARY_MAX: usize = 250;
@@ -226,7 +226,7 @@ impl Collection for Audit {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 
@@ -245,7 +245,7 @@ pub mod arbitrary {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::state::tests::World;
+    use crate::testing::World;
 
     #[test]
     fn entries_expire_from_the_oldest_on_and_the_newest_stays() {

@@ -4,6 +4,8 @@
 //! atomic: the first entry removes the account and one slice of its data, and records it here. Further
 //! entries remove the rest. Until they have, the name cannot be used again, so nobody inherits anything.
 
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
 use imbl::OrdSet;
 use serde::{Deserialize, Serialize};
 
@@ -11,8 +13,6 @@ use super::encoding::{self, DecodeError};
 use super::{
     Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal, users,
 };
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
 
 /// How many references to a deleted account one collection removes in one entry.
 pub const SLICE: usize = 500;

@@ -1,10 +1,9 @@
 //! The encoding of log entries, snapshot records and table entries: a format number, then postcard.
 //! See [`formats`] for what a format is.
 
+use hearth_base::formats::{self, NEWEST, OLDEST};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::base::formats::{self, NEWEST, OLDEST};
 
 /// The initial buffer size. Most entries and records fit.
 const USUAL_BYTES: usize = 256;

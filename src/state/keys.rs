@@ -4,17 +4,17 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq;
 
 use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
-use super::rights::Rights;
+use super::permissions::Rights;
 use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
 
 /// The maximum number of API keys.
 pub const KEYS_MAX: usize = 1000;
@@ -275,13 +275,13 @@ impl Collection for Keys {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::state::rights::arbitrary::rights;
-    use crate::state::tests::name;
+    use crate::permissions::arbitrary::rights;
+    use crate::testing::name;
 
     pub fn command() -> BoxedStrategy<Command> {
         let key = || prop::sample::select(vec!["portal", "backup"]).prop_map(str::to_owned);

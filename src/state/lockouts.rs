@@ -1,13 +1,13 @@
 //! Account lockouts. A locked user cannot log in until the account is unlocked.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
 use super::changes::{Deed, Kind, Touch, TrackedMap};
 use super::encoding::{self, DecodeError};
 use super::{Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {

@@ -6,6 +6,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::{self, Since};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -15,8 +17,6 @@ use super::encoding::{self, DecodeError};
 use super::{
     Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal, Reply,
 };
-use crate::base::clock::Timestamp;
-use crate::base::formats::{self, Since};
 
 /// How many nodes can be up.
 pub const NODES_MAX: usize = 256;
@@ -83,7 +83,7 @@ impl Default for Nodes {
 }
 
 impl Nodes {
-    #[cfg(test)]
+    #[cfg(any(test, feature = "testing"))]
     pub fn writing(format: u8) -> Self {
         Self {
             format,
@@ -232,7 +232,7 @@ impl Collection for Nodes {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 
@@ -259,8 +259,9 @@ pub mod arbitrary {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_base::jid::Domain;
+
     use super::*;
-    use crate::base::jid::Domain;
 
     fn at(index: u64) -> Context {
         let at = Timestamp(i64::try_from(index).unwrap() * 1000);

@@ -5,14 +5,14 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
 use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
 
 /// The maximum number of elements per user.
 pub const PER_USER: usize = 100;
@@ -167,12 +167,12 @@ impl Collection for Private {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::state::pubsub;
+    use crate::pubsub;
 
     pub fn command() -> BoxedStrategy<Command> {
         let username = || {
@@ -203,8 +203,8 @@ pub mod arbitrary {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::state::tests::{World, name};
-    use crate::state::users;
+    use crate::testing::{World, name};
+    use crate::users;
 
     fn set(world: &mut World, user: &str, key: &str) -> Result<(), Refusal> {
         let command = Command::Set {

@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use hearth_base::formats;
 use sha2::{Digest, Sha256};
 
 use super::encoding::DecodeError;
@@ -11,7 +12,6 @@ use super::requests::Requests;
 use super::{
     Applied, Collection, CollectionId, Context, Item, Ledger, LogEntry, Report, Step, Transaction,
 };
-use crate::base::formats;
 
 /// The collection number of [`Requests`] in snapshot records.
 const REQUESTS: u8 = 0;
@@ -27,7 +27,7 @@ macro_rules! state {
             pub requests: Requests,
             $(
                 #[doc = concat!("See `state::", stringify!($module), "`.")]
-                pub $module: crate::state::$module::$Collection,
+                pub $module: crate::$module::$Collection,
             )*
         }
 

@@ -4,12 +4,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Domain;
 use serde::{Deserialize, Serialize};
 
 use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::{Answer, Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
-use crate::base::jid::Domain;
 
 /// How many chat services there can be.
 pub const SERVICES_MAX: usize = 1_000;
@@ -158,7 +158,7 @@ impl Collection for Services {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used)]
 pub mod arbitrary {
     use proptest::prelude::*;
@@ -199,9 +199,10 @@ pub mod arbitrary {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_base::clock::Timestamp;
+    use hearth_base::formats;
+
     use super::*;
-    use crate::base::clock::Timestamp;
-    use crate::base::formats;
 
     fn server() -> Domain {
         Domain::parse("example.org").unwrap()

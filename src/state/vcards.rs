@@ -5,14 +5,14 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
 use super::changes::{Kind, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::pubsub::{Host, Split};
 use super::{Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal};
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {
@@ -185,12 +185,12 @@ impl Collection for Vcards {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::state::pubsub;
+    use crate::pubsub;
 
     pub fn command() -> BoxedStrategy<Command> {
         let username = || {
@@ -214,8 +214,8 @@ pub mod arbitrary {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::state::tests::{World, name};
-    use crate::state::users;
+    use crate::testing::{World, name};
+    use crate::users;
 
     fn set(world: &mut World, user: &str, vcard: &str) -> Result<Vec<Event>, Refusal> {
         let command = Command::Set {

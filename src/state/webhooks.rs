@@ -6,15 +6,15 @@
 use std::fmt;
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::position::Position;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::changes::Kind;
 use super::encoding::{self, DecodeError};
 use super::{Authority, Collection, Context, Facts, Output, Records, Refusal, Reply};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::position::Position;
 
 /// The maximum number of webhooks.
 pub const WEBHOOKS_MAX: usize = 100;
@@ -271,13 +271,13 @@ impl Collection for Webhooks {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
+    use hearth_base::position::Life;
     use proptest::prelude::*;
     use uuid::Uuid;
 
     use super::*;
-    use crate::base::position::Life;
 
     fn position() -> impl Strategy<Value = Position> {
         (0..9_u64, prop::option::of(0..3_u32)).prop_map(|(index, event)| Position {
@@ -345,11 +345,11 @@ pub mod arbitrary {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::panic)]
 mod tests {
+    use hearth_base::position::Life;
     use uuid::Uuid;
 
     use super::*;
-    use crate::base::position::Life;
-    use crate::state::tests::World;
+    use crate::testing::World;
 
     fn at(index: u64) -> Position {
         let (life, event) = (Life::of(Uuid::nil()), None);

@@ -5,16 +5,18 @@ use std::sync::OnceLock;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hearth_service::Service;
+use hearth_service::privacy::has_privacy_lists;
+use hearth_service::pubsub::access::has_accounts;
+use hearth_service::stun_turn::relays;
+use hearth_state::State;
+use hearth_xml::Element;
+use hearth_xml::ns;
 use sha1::{Digest, Sha1};
 
-use super::iq::register;
-use super::stream::Element;
-use super::{contact_addresses, ns, pubsub};
-use crate::actions::Service;
-use crate::actions::privacy::has_privacy_lists;
-use crate::actions::pubsub::access::has_accounts;
-use crate::actions::relays::relays;
-use crate::state::State;
+use super::disco::contact_addresses;
+use super::pubsub;
+use super::register;
 
 /// The software name.
 pub const NAME: &str = "Hearth";
@@ -165,8 +167,9 @@ pub fn info(identities: impl IntoIterator<Item = Element>, features: &[&str]) ->
 
 #[cfg(test)]
 mod tests {
+    use hearth_xml::forms::report;
+
     use super::*;
-    use crate::xmpp::forms::report;
 
     /// The complex generation example of XEP-0115.
     #[test]

@@ -2,14 +2,15 @@
 
 use std::sync::Arc;
 
-use super::ns;
-use super::outbox::Outgoing;
-use super::rooms;
+use hearth_base::jid::Jid;
+use hearth_state::State;
+use hearth_state::sessions::Session;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::delivery::outbox::Outgoing;
+use super::muc;
 use super::server::Server;
-use super::stream::{Element, StanzaText};
-use crate::base::jid::Jid;
-use crate::state::State;
-use crate::state::sessions::Session;
 
 /// Whether a carbon copies a received message, or one sent by another of the user's clients.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +44,7 @@ impl Server {
         let sender = sender.filter(|_| from.bare != to.bare);
         let sessions = sender.iter().flat_map(|sender| state.sessions.of(sender));
         let wants = |one: &&Arc<Session>| {
-            one.carbons && one.jid != *from && rooms::shares(state, to, from, one)
+            one.carbons && one.jid != *from && muc::shares(state, to, from, one)
         };
         sessions.filter(wants).cloned().collect()
     }

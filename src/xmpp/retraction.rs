@@ -1,15 +1,17 @@
 //! Message retraction (XEP-0424), in its current form and in version 0.3, which uses fastening
 //! (XEP-0422). A tombstone has the markers of both versions.
 
-use super::ns;
-use super::session::Session;
-use super::stream::{Element, StanzaCondition, StanzaError};
-use crate::actions::retraction::{
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
+use hearth_service::messages::retraction::{
     Conversation, Request, RetractionError, has_tombstones, repeatable,
 };
-use crate::base::clock::Timestamp;
-use crate::base::jid::Jid;
-use crate::state::State;
+use hearth_state::State;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The features of an archive that replaces retracted messages with tombstones.
 pub fn features(state: &State) -> &'static [&'static str] {

@@ -2,18 +2,18 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
+use hearth_service::Service;
+use hearth_state::sessions::Activity;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use super::admission::Admission;
-use super::clients::Clients;
-use super::directed::Directed;
-use super::handover::Handovers;
+use super::connection::admission::Admission;
+use super::connection::tls::Tls;
+use super::presence::directed::Directed;
 use super::pubsub::Interests;
-use super::tls::Tls;
-use super::turns::Turns;
-use crate::actions::Service;
-use crate::state::sessions::Activity;
+use super::session::clients::Clients;
+use super::session::fairness::Turns;
+use super::sm::handover::Handovers;
 
 pub struct Server {
     pub service: Arc<Service>,

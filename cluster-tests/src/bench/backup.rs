@@ -5,12 +5,12 @@ use std::process::{Child, Command as Process, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth::internals::base::clock::Timestamp;
-use hearth::internals::base::jid::Jid;
-use hearth::internals::state::messages::{Command as Messages, Handling, NewMessage};
-use hearth::internals::state::nodes::Command as Nodes;
-use hearth::internals::state::sessions::{Activity, Command as Sessions, NewSession, Presence};
-use hearth::internals::state::{Command, Reply};
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
+use hearth_state::messages::{Command as Messages, Handling, NewMessage};
+use hearth_state::nodes::Command as Nodes;
+use hearth_state::sessions::{Activity, Command as Sessions, NewSession, Presence};
+use hearth_state::{Command, Reply};
 use uuid::Uuid;
 
 use super::Plan;

@@ -88,10 +88,5 @@ pub fn catch_up(plan: &Plan, table: &mut Table) {
         "",
         Target::AtLeast(0.8),
     );
-    table.figure(
-        "the same, in the worst second",
-        least,
-        "",
-        Target::None,
-    );
+    table.figure("the same, in the worst second", least, "", Target::None);
 }

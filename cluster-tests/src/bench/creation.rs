@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth::internals::base::secrets::{DEFAULT_ITERATIONS, Verifier};
+use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 
 use super::Plan;
 use super::http::request;

@@ -4,7 +4,7 @@ use std::io;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hearth::internals::base::secrets::ScramHash;
+use hearth_base::secrets::ScramHash;
 
 use super::table::{Table, Target};
 use super::usage::Usage;

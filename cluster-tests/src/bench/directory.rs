@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth::internals::ldap::{self, Connection, Security};
+use hearth_ldap::{self as ldap, Connection, Security};
 use tokio::task::JoinSet;
 
 use super::Plan;

@@ -202,7 +202,12 @@ pub fn crowd(count: usize, table: &mut Table) {
     let mut row = |name: &str, value: f64, unit, target| {
         table.figure(&format!("{what}: {name}"), value, unit, target);
     };
-    row("all sessions closed", gone.as_secs_f64(), " s", Target::None);
+    row(
+        "all sessions closed",
+        gone.as_secs_f64(),
+        " s",
+        Target::None,
+    );
     let gap = gap.as_secs_f64() * 1000.0;
     row("longest gap", gap, " ms", Target::AtMost(1000.0));
     row("failed writes", errors as f64, "", Target::AtMost(0.0));

@@ -7,15 +7,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use hearth::internals::actors::Actors;
-use hearth::internals::base::clock::Timestamp;
-use hearth::internals::base::jid::{Domain, Localpart};
-use hearth::internals::base::secrets::{Credential, Verifier};
-use hearth::internals::cluster::{OpenraftGroup, Proposer};
-use hearth::internals::config::Store;
-use hearth::internals::raft;
-use hearth::internals::state::users::{Command as User, NewUser};
-use hearth::internals::state::{Authority, Command, Proposal, Reply, RequestId};
+use hearth_actors::Actors;
+use hearth_base::clock::Timestamp;
+use hearth_base::config::Store;
+use hearth_base::jid::{Domain, Localpart};
+use hearth_base::secrets::{Credential, Verifier};
+use hearth_cluster::{OpenraftGroup, Proposer};
+use hearth_raft as raft;
+use hearth_state::users::{Command as User, NewUser};
+use hearth_state::{Authority, Command, Proposal, Reply, RequestId};
 use uuid::Uuid;
 
 use super::Plan;

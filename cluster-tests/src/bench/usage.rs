@@ -103,8 +103,9 @@ fn sleeps(pid: u32) -> Option<u64> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used, clippy::expect_used)]
 mod tests {
-    use super::*;
     use std::time::{Duration, Instant};
+
+    use super::*;
 
     #[test]
     fn work_and_sleep_are_seen() {

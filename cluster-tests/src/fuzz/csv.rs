@@ -1,6 +1,6 @@
 //! Fuzzes the CSV reader for user lists.
 
-use hearth::internals::import::Staff;
+use hearth_migrate::csv_users::Staff;
 
 /// The CLI reads a file and sends it in canonical form. The server may refuse that, but must never
 /// read other users or values from it.

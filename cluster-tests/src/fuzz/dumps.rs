@@ -3,7 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use hearth::internals::import::{Dump, Line, Options};
+use hearth_migrate::{Dump, Options};
+use hearth_service::import::line::Line;
 
 /// Separates the files of an HSQLDB folder in one input.
 const FILE_SEPARATOR: u8 = 0x1c;

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use hearth::internals::rest::entities::*;
+use hearth_rest::entities::*;
 
 macro_rules! each {
     ($check:ident($bytes:expr)) => {
@@ -37,10 +37,10 @@ pub fn json(bytes: &[u8]) {
 
 /// Parsing an accepted vCard again does not change it.
 pub fn vcard(bytes: &[u8]) {
-    if let Ok(text) = hearth::internals::rest::entities::vcard::read(bytes, &Limits::default()) {
+    if let Ok(text) = hearth_rest::entities::vcard::read(bytes, &Limits::default()) {
         assert!(text.starts_with('<') && text.ends_with('>'));
         assert_eq!(
-            hearth::internals::rest::entities::vcard::read(text.as_bytes(), &Limits::default()),
+            hearth_rest::entities::vcard::read(text.as_bytes(), &Limits::default()),
             Ok(text)
         );
     }

@@ -1,6 +1,6 @@
 //! Fuzzes content negotiation.
 
-use hearth::internals::rest::request::negotiation::{self, Accept};
+use hearth_rest::request::negotiation::{self, Accept};
 
 /// Each line is an Accept header; the last one is the Content-Type.
 pub fn any(bytes: &[u8]) {

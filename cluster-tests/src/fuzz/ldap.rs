@@ -1,7 +1,9 @@
 //! Fuzzes the LDAP client's parsers: BER messages, search filters and distinguished names.
 
-use hearth::internals::actions::dn_key;
-use hearth::internals::ldap::{element_length, encode_filter, escape, read_message};
+use hearth_ldap::ber::length as element_length;
+use hearth_ldap::filter::{encode as encode_filter, escape};
+use hearth_ldap::message::read as read_message;
+use hearth_service::ldap::dn::key as dn_key;
 
 /// The connection frames a message by its length, so nothing after that length may matter, and
 /// nothing shorter may parse.

@@ -1,8 +1,8 @@
 //! Fuzzes names, JIDs and addresses. Normalization must be idempotent.
 
-use hearth::internals::base::addresses::AddressList;
-use hearth::internals::base::jid::{BareJid, Domain, Jid, Localpart, Resource};
-use hearth::internals::base::{escape, groupjid, userref};
+use hearth_base::addresses::AddressList;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
+use hearth_base::{escape, groupjid, userref};
 
 /// Reads the same text as each kind of name.
 pub fn any(bytes: &[u8]) {

@@ -1,7 +1,7 @@
 //! Fuzzes request targets.
 
-use hearth::internals::rest::request::path::{Query, segments};
-use hearth::internals::rest::routes::{Base, find};
+use hearth_rest::request::path::{Query, segments};
+use hearth_rest::routes::{Base, find};
 
 /// The first line is a path, the rest a query.
 pub fn any(bytes: &[u8]) {

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use hearth::internals::state::{LogEntry, State};
+use hearth_state::{LogEntry, State};
 
 /// The stored log of the unit tests. Each line begins with an entry in hexadecimal.
 const LOG: &str = include_str!("../../../src/state/tests/golden/1/log.txt");

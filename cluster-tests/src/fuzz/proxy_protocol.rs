@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-use hearth::internals::xmpp::read_proxy_header;
+use hearth_xmpp::connection::proxy_protocol::read_header as read_proxy_header;
 
 /// The result must not depend on how many bytes were available at the first peek, or on the
 /// client's bytes after the header, which must stay unread.

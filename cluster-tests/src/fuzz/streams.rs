@@ -1,6 +1,6 @@
 //! Fuzzes XMPP streams. The result must not depend on how the input is split into chunks.
 
-use hearth::internals::xmpp::stream::{Element, Limits, Reader, Received, StreamError, websocket};
+use hearth_xml::{Element, Limits, Reader, Received, StreamError, websocket};
 
 /// Limits that short inputs can reach. Writing may add a declaration for each attribute.
 const LIMITS: Limits = Limits {

@@ -1,8 +1,8 @@
+use Act::{Create, Delete, Get, Put, Update};
+use Outcome::{Done, Read, Refused, Unknown};
 use proptest::prelude::*;
 
 use super::{Act, Cell, History, Operation, Outcome, Verdict, perform};
-use Act::{Create, Delete, Get, Put, Update};
-use Outcome::{Done, Read, Refused, Unknown};
 
 const STEPS: u64 = 1_000_000;
 

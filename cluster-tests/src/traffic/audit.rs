@@ -4,9 +4,8 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use crate::rest::{Client, served};
-
 use super::entities::value;
+use crate::rest::{Client, served};
 
 /// How many entries one request returns.
 const PAGE: usize = 5000;

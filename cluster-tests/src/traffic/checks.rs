@@ -2,11 +2,10 @@
 
 use std::collections::HashMap;
 
-use crate::history::{Outcome, Verdict};
-use crate::rest::Client;
-
 use super::Record;
 use super::audit::Audit;
+use crate::history::{Outcome, Verdict};
+use crate::rest::Client;
 
 /// The limit of the search for one key, in steps.
 const STEPS: u64 = 20_000_000;

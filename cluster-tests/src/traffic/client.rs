@@ -6,13 +6,12 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
+use super::entities::{EntityKind, Meaning};
 use crate::bench::http::{Connection, request};
 use crate::dice::Dice;
 use crate::history::{Act, Outcome};
 use crate::node::SECRET;
 use crate::rest::Response;
-
-use super::entities::{EntityKind, Meaning};
 
 /// The timeout for one attempt.
 pub const ANSWER: Duration = Duration::from_secs(4);

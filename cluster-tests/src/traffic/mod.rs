@@ -11,16 +11,15 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+pub use audit::Audit;
+pub use client::{ANSWER, Client, GIVE_UP, Told};
+pub use entities::{EntityKind, Meaning, Request, text, value};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
 use crate::dice::Dice;
 use crate::history::{Act, History, Operation, Outcome};
 use crate::rest;
-
-pub use audit::Audit;
-pub use client::{ANSWER, Client, GIVE_UP, Told};
-pub use entities::{EntityKind, Meaning, Request, text, value};
 
 /// How much traffic there is.
 #[derive(Clone, Debug)]

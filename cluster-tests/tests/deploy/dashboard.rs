@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hearth::internals::telemetry::DESCRIBED;
+use hearth_base::telemetry::metrics::DESCRIBED;
 use serde_json::Value;
 
 use super::text;

@@ -128,10 +128,7 @@ fn who_has_the_newest_answer_gets_304() {
             assert_eq!(answer.header("etag"), Some(tag.as_str()));
         }
         let other = node.client().xml().header("If-None-Match", &tag).get(path);
-        assert_eq!(
-            other.status, 200,
-            "another format has another ETag: {path}"
-        );
+        assert_eq!(other.status, 200, "another format has another ETag: {path}");
         let outdated = client.clone().header("If-Match", r#""x""#).get(path);
         assert_eq!(outdated.status, 412, "{path}");
     }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use cluster_tests::{Client, Node, Response, wait_for};
-use hearth::internals::base::clock::Timestamp;
-use hearth::internals::base::scopes::{Area, Scope};
-use hearth::internals::rest::routes::{Access, Base, Endpoint, Route};
+use hearth_base::clock::Timestamp;
+use hearth_base::scopes::{Area, Scope};
+use hearth_rest::routes::{Access, Base, Endpoint, Route};
 use serde_json::{Value, json};
 
 use crate::users;

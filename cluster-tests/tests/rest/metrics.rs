@@ -6,7 +6,7 @@ use std::time::Duration;
 use cluster_tests::metrics::Scrape;
 use cluster_tests::rest::BASE;
 use cluster_tests::{Node, wait_for};
-use hearth::internals::telemetry::DESCRIBED;
+use hearth_base::telemetry::metrics::DESCRIBED;
 
 use super::users;
 

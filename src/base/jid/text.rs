@@ -71,7 +71,7 @@ macro_rules! canonical_text {
         }
 
         impl std::str::FromStr for $name {
-            type Err = $crate::base::jid::BadJid;
+            type Err = $crate::jid::BadJid;
             fn from_str(text: &str) -> Result<Self, Self::Err> {
                 Self::parse(text)
             }
@@ -107,7 +107,7 @@ impl Localpart {
     }
 
     /// Wraps text that is in prepared form: a part of a prepared JID, or plain ASCII.
-    pub(in crate::base) fn trusted(text: &str) -> Self {
+    pub(crate) fn trusted(text: &str) -> Self {
         Self(text.into())
     }
 }
@@ -142,7 +142,7 @@ impl Resource {
     }
 
     /// Wraps text that is in prepared form.
-    pub(in crate::base) fn trusted(text: &str) -> Self {
+    pub(crate) fn trusted(text: &str) -> Self {
         Self(text.into())
     }
 }

@@ -213,7 +213,6 @@ impl Workers {
 }
 
 /// Runs a task as a per-node worker outside any registry.
-#[cfg(test)]
 pub async fn run_unregistered(task: impl Task) {
     let runner = Runner::new(Worker::per_node("test"), Arc::new(|| true));
     runner.run(task).await;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_actors::Views;
+use hearth_state::budget::{Budget, Cost};
+use hearth_state::encoding::DecodeError;
+use hearth_state::{LogEntry, Outcome, Proposal, Reply};
 
-use crate::actors::Views;
-use crate::cluster::raft_group::{RaftCallError, RaftClient};
-use crate::cluster::{OpenraftGroup, Unavailable};
-use crate::state::budget::{Budget, Cost};
-use crate::state::encoding::DecodeError;
-use crate::state::{LogEntry, Outcome, Proposal, Reply};
+use crate::raft_group::{RaftCallError, RaftClient};
+use crate::{OpenraftGroup, Unavailable};
 
 /// After this timeout the caller gets an error and may retry.
 const PATIENCE: Duration = Duration::from_secs(20);

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actors::Views;
-use crate::cluster::raft_group::{RaftCallError, RaftClient};
-use crate::cluster::rpc::batching::CoalescedQuery;
-use crate::cluster::{OpenraftGroup, Unavailable};
-use crate::state::State;
+use hearth_actors::Views;
+use hearth_state::State;
+
+use crate::raft_group::{RaftCallError, RaftClient};
+use crate::rpc::batching::CoalescedQuery;
+use crate::{OpenraftGroup, Unavailable};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 

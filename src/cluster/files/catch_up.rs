@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::{StreamExt, stream};
+use hearth_state::files::{File, FileHash};
+use hearth_store::NotReceived;
+use hearth_transport::files::files_client::FilesClient;
 use tokio::sync::Semaphore;
 use tonic::Code;
 use tonic::transport::Channel;
 
 use super::{SILENCE, bulk_client, read_range, verified};
-use crate::cluster::Cluster;
-use crate::cluster::raft_group::{RaftClient, RaftMember};
-use crate::raft::NotReceived;
-use crate::state::files::{File, FileHash};
-use crate::wire::files::files_client::FilesClient;
+use crate::Cluster;
+use crate::raft_group::{RaftClient, RaftMember};
 
 /// Small files are bound by round trips and `fsync`, so many are fetched at once.
 const CONCURRENT_FILES: usize = 32;

@@ -6,11 +6,12 @@
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hearth_actors::Views;
+use hearth_raft::NodeId;
+
 use super::Inventory;
-use crate::actors::Views;
-use crate::cluster::raft_group::{GroupMember, RaftMember};
-use crate::cluster::{AdminError, OpenraftGroup, Reads};
-use crate::raft::NodeId;
+use crate::raft_group::{GroupMember, RaftMember};
+use crate::{AdminError, OpenraftGroup, Reads};
 
 /// A membership change: a learner that becomes a voter, a member that leaves, or both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -185,11 +186,11 @@ fn may_hold_files(members: &[GroupMember], node: NodeId) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use hearth_raft::Address;
+    use hearth_state::files::FileHash;
     use uuid::Uuid;
 
     use super::*;
-    use crate::raft::Address;
-    use crate::state::files::FileHash;
 
     /// One file, and one letter for each node from id 1 on: `Y` stores it, `N` does not, `?` does not
     /// answer. Lower case is a learner.

@@ -5,18 +5,19 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use hearth_raft::NodeId;
+use hearth_state::files::{FileHash, Files};
+use hearth_store::FileStore;
+use hearth_transport::files::files_client::FilesClient;
+use hearth_transport::files::{InventoryRequest, InventoryResponse, ReadRequest};
 use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
 use super::bulk_client;
-use crate::cluster::OpenraftGroup;
-use crate::cluster::raft_group::{GroupMember, RaftClient, RaftMember};
-use crate::cluster::rpc::client::within;
-use crate::raft::{FileStore, NodeId};
-use crate::state::files::{FileHash, Files};
-use crate::wire::files::files_client::FilesClient;
-use crate::wire::files::{InventoryRequest, InventoryResponse, ReadRequest};
+use crate::OpenraftGroup;
+use crate::raft_group::{GroupMember, RaftClient, RaftMember};
+use crate::rpc::client::within;
 
 /// How many hashes one request carries: 1 MiB.
 const PAGE_SIZE: usize = 32 * 1024;

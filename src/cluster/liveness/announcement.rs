@@ -6,19 +6,19 @@
 use std::time::Duration;
 
 use futures_util::future;
+use hearth_actors::Views;
+use hearth_base::ids::process;
+use hearth_raft::Address;
+use hearth_state::{Outcome, Reply, RequestId};
+use hearth_transport::cluster::{JoinRequest, JoinResponse, join_response};
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use crate::actors::Views;
-use crate::base::ids::process;
-use crate::cluster::RaftCallError;
-use crate::cluster::local_node::{self, LocalNode};
-use crate::cluster::membership::admin::{Applicant, MembershipAdmin};
-use crate::cluster::openraft_group::OpenraftGroup;
-use crate::cluster::raft_group::RaftMember;
-use crate::raft::Address;
-use crate::state::{Outcome, Reply, RequestId};
-use crate::wire::cluster::{JoinRequest, JoinResponse, join_response};
+use crate::RaftCallError;
+use crate::local_node::{self, LocalNode};
+use crate::membership::admin::{Applicant, MembershipAdmin};
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::RaftMember;
 
 /// How often to check whether anything has to be announced.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -144,7 +144,9 @@ impl<G: RaftMember> Announcer<G> {
                 tracing::warn!(?outcome, "the cluster does not accept this node");
                 return Uuid::new_v4();
             }
-            Some(Err(error)) => tracing::debug!(error, "cannot write the start of this node to the log"),
+            Some(Err(error)) => {
+                tracing::debug!(error, "cannot write the start of this node to the log")
+            }
             None => tracing::debug!("timed out writing the start of this node to the log"),
         }
         id

@@ -19,13 +19,13 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use hearth_actors::Views;
+use hearth_raft::NodeId;
 use tokio::sync::Notify;
 
 use super::MAX_ROUND_TRIP;
-use crate::actors::Views;
-use crate::cluster::openraft_group::OpenraftGroup;
-use crate::cluster::raft_group::RaftCandidate;
-use crate::raft::NodeId;
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::RaftCandidate;
 
 /// How long the response to a ping is delayed, which paces the pings.
 const PING: Duration = Duration::from_millis(100);

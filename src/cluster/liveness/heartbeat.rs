@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::process;
+use hearth_transport::cluster::HeartbeatRequest;
 use tokio::sync::watch;
 
 use super::announcement::Announcer;
 use super::lease::LeaseTimer;
-use crate::base::clock::Timestamp;
-use crate::base::ids::process;
-use crate::cluster::openraft_group::OpenraftGroup;
-use crate::cluster::raft_group::{HeartbeatError, RaftMember};
-use crate::wire::cluster::HeartbeatRequest;
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::{HeartbeatError, RaftMember};
 
 const INTERVAL: Duration = Duration::from_millis(500);
 

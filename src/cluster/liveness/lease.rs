@@ -6,9 +6,8 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use hearth_base::system::uptime;
 use tokio::sync::watch;
-
-use crate::base::system::uptime;
 
 /// How long a newly started node waits for its first quorum contact before it rejects requests.
 const FIRST_CONTACT: Duration = Duration::from_secs(3);

@@ -6,15 +6,15 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hearth_actors::Views;
+use hearth_state::nodes::Command as Nodes;
 use uuid::Uuid;
 
-use crate::actors::Views;
-use crate::cluster::local_node;
-use crate::cluster::local_node::LocalNode;
-use crate::cluster::membership::admin::MembershipAdmin;
-use crate::cluster::openraft_group::OpenraftGroup;
-use crate::cluster::raft_group::RaftMember;
-use crate::state::nodes::Command as Nodes;
+use crate::local_node;
+use crate::local_node::LocalNode;
+use crate::membership::admin::MembershipAdmin;
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::RaftMember;
 
 /// The timeout for each of the two steps.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -68,9 +68,7 @@ impl<G: RaftMember> GracefulShutdown<G> {
         };
         let done = self.group.within(PATIENCE, said).await.is_some();
         if !done {
-            tracing::info!(
-                "cannot write this shutdown to the log; the other nodes will detect it"
-            );
+            tracing::info!("cannot write this shutdown to the log; the other nodes will detect it");
         }
         done
     }

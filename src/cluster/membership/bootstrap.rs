@@ -7,13 +7,13 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hearth_base::ids::process;
+use hearth_transport::Dialer;
+use hearth_transport::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_response};
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
-use crate::base::ids::process;
-use crate::cluster::rpc::client::{seed, within};
-use crate::wire::Dialer;
-use crate::wire::cluster::{JoinRequest, ProbeRequest, ProbeResponse, join_response};
+use crate::rpc::client::{seed, within};
 
 /// The timeout for probing a seed.
 const ASKING: Duration = Duration::from_secs(2);

@@ -4,14 +4,14 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::process;
+use hearth_raft::NodeId;
+use hearth_transport::cluster::HeartbeatRequest;
 use uuid::Uuid;
 
 use super::duplicates::{DuplicateNodeDetector, Verdict};
-use crate::base::clock::Timestamp;
-use crate::base::ids::process;
-use crate::cluster::raft_group::{HeartbeatError, RaftMember, confirmed};
-use crate::raft::NodeId;
-use crate::wire::cluster::HeartbeatRequest;
+use crate::raft_group::{HeartbeatError, RaftMember, confirmed};
 
 /// Clock readings older than this are ignored.
 const CLOCKS: Duration = Duration::from_secs(5);

@@ -7,22 +7,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use hearth_actors::Views;
+use hearth_base::clock;
+use hearth_raft::NodeId;
+use hearth_state::nodes::Command as Nodes;
 use uuid::Uuid;
 
 use super::admin::{AdminError, MembershipAdmin};
 use super::heartbeats::{Heartbeat, HeartbeatTable};
 use super::plan::{Action, ClusterView, MISSED, MemberView, Planner, Timeouts};
-use crate::actors::Views;
-use crate::base::clock;
-use crate::cluster::files::{Change, FileGuard};
-use crate::cluster::liveness::MAX_ROUND_TRIP;
-use crate::cluster::local_node;
-use crate::cluster::local_node::LocalNode;
-use crate::cluster::openraft_group::OpenraftGroup;
-use crate::cluster::raft_group::GroupMember;
-use crate::cluster::raft_group::{RaftMember, RaftStatus};
-use crate::raft::NodeId;
-use crate::state::nodes::Command as Nodes;
+use crate::files::{Change, FileGuard};
+use crate::liveness::MAX_ROUND_TRIP;
+use crate::local_node;
+use crate::local_node::LocalNode;
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::GroupMember;
+use crate::raft_group::{RaftMember, RaftStatus};
 
 const INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for a refused connection to be reported from the farthest node.

@@ -65,9 +65,11 @@ impl<T: Clone + Send + Sync + 'static> CoalescedQuery<T> {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use super::*;
     use std::sync::atomic::{AtomicU64, Ordering};
+
     use tokio::sync::Semaphore;
+
+    use super::*;
 
     #[tokio::test]
     async fn callers_during_a_query_share_the_next_one() {

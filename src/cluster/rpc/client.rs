@@ -5,6 +5,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use hearth_base::clock::{self, Timestamp};
+use hearth_raft::{Address, NodeId};
+use hearth_transport::cluster::cluster_client::ClusterClient;
+use hearth_transport::cluster::{
+    DrainRequest, DrainResponse, HeartbeatRequest, JoinRequest, JoinResponse, PingRequest,
+    ProbeRequest, ProbeResponse, ReadIndexRequest, RemoveRequest, RemoveResponse, ShareRequest,
+    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
+    TransferResponse,
+};
+use hearth_transport::{Dialer, Name, NodeName};
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -12,17 +22,7 @@ use tonic::{Response, Status};
 use uuid::Uuid;
 
 use super::proposals::ProposalStream;
-use crate::base::clock::{self, Timestamp};
-use crate::cluster::raft_group::RaftCallError;
-use crate::raft::{Address, NodeId};
-use crate::wire::cluster::cluster_client::ClusterClient;
-use crate::wire::cluster::{
-    DrainRequest, DrainResponse, HeartbeatRequest, JoinRequest, JoinResponse, PingRequest,
-    ProbeRequest, ProbeResponse, ReadIndexRequest, RemoveRequest, RemoveResponse, ShareRequest,
-    ShareResponse, StatusRequest, StatusResponse, SuspectsRequest, TransferRequest,
-    TransferResponse,
-};
-use crate::wire::{Dialer, Name, NodeName};
+use crate::raft_group::RaftCallError;
 
 /// The maximum message size in bytes; see [`crate::state::budget::Budget::ADMINISTRATIVE`].
 pub const LONGEST_MESSAGE: usize = 64 * 1024 * 1024;

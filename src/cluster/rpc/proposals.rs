@@ -4,15 +4,15 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
+use hearth_transport::cluster::cluster_client::ClusterClient;
+use hearth_transport::cluster::{Answer, Answers, Proposal, Proposals};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;
 use tonic::{Status, Streaming};
 
-use crate::cluster::raft_group::RaftCallError;
-use crate::wire::cluster::cluster_client::ClusterClient;
-use crate::wire::cluster::{Answer, Answers, Proposal, Proposals};
+use crate::raft_group::RaftCallError;
 
 /// The maximum number of proposals queued for sending.
 const WAITING: usize = 1024;

@@ -15,18 +15,18 @@ use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
 use bytes::Bytes;
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::NEWEST;
+use hearth_state::files::FileHash;
+use hearth_store::engine::Space;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::BackupError;
 use super::blocks::BlockWriter;
-use crate::base::clock::Timestamp;
-use crate::base::formats::NEWEST;
-use crate::raft::snapshot::format::SnapshotWriter;
-use crate::raft::snapshot::ledger_space;
-use crate::raft::storage::Space;
-use crate::raft::types::SnapshotMeta;
-use crate::state::files::FileHash;
+use crate::snapshot::format::SnapshotWriter;
+use crate::snapshot::ledger_space;
+use crate::types::SnapshotMeta;
 
 const MAGIC: &[u8; 8] = b"HRTHBKUP";
 const CONTAINER: u16 = 1;

@@ -12,7 +12,7 @@
 mod blocks;
 mod format;
 mod reader;
-mod restore;
+pub mod restore;
 mod source;
 mod stream;
 

@@ -5,7 +5,7 @@ use std::io::{self, BufReader, Read};
 use super::BackupError;
 use super::blocks::{BlockReader, Course};
 use super::format::{Head, Record, read_head};
-use crate::raft::snapshot::format::SnapshotReader;
+use crate::snapshot::format::SnapshotReader;
 
 /// In bytes.
 const BUFFER: usize = 256 * 1024;

@@ -11,20 +11,20 @@ use std::iter::Peekable;
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
+use hearth_base::config::Store;
+use hearth_store::engine::{Engine, Op, Space};
+use hearth_store::files::{FileStore, Restoring};
+use hearth_store::writer::{Job, Writer};
 use openraft::impls::BasicNode;
 use tokio::runtime::{Builder, Runtime};
 use uuid::Uuid;
 
 use super::{BackupError, Record};
-use crate::config::Store;
-use crate::raft::FOUNDER;
-use crate::raft::data_dir::{DataDir, OpenError};
-use crate::raft::files::{FileStore, Restoring};
-use crate::raft::identity::{self, Identity};
-use crate::raft::log_store::META_IDENTITY;
-use crate::raft::storage::{Engine, Op, Space};
-use crate::raft::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
-use crate::raft::writer::{Job, Writer};
+use crate::FOUNDER;
+use crate::data_dir::{DataDir, OpenError};
+use crate::identity::{self, Identity};
+use crate::log_store::META_IDENTITY;
+use crate::types::{LeaderId, LogId, Membership, SnapshotMeta, StoredMembership};
 
 /// Holds the restored data until it is complete.
 const UNFINISHED: &str = "restoring";

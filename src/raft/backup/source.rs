@@ -8,19 +8,19 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::Stream;
+use hearth_actors::{FrozenState, Replica};
+use hearth_state::Ledger;
+use hearth_state::files::FileHash;
+use hearth_store::engine::{LedgerReader, Order, Space};
+use hearth_store::files::FileStore;
+use hearth_store::tables::{Kept, Ledgers};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use uuid::Uuid;
 
 use super::format::{BackupWriter, Head};
 use super::stream::{PartSender, streamed};
-use crate::actors::{FrozenState, Replica};
-use crate::raft::RaftNode;
-use crate::raft::files::FileStore;
-use crate::raft::ledgers::{Kept, Ledgers};
-use crate::raft::progress::Progress;
-use crate::raft::storage::{LedgerReader, Order, Space};
-use crate::state::Ledger;
-use crate::state::files::FileHash;
+use crate::RaftNode;
+use crate::progress::Progress;
 
 const TOGETHER: usize = 2;
 /// How many table records are read at a time.

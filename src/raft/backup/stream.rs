@@ -11,13 +11,13 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, future, stream};
+use hearth_store::throttle::Throttle;
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio_stream::wrappers::ReceiverStream;
 
-use crate::raft::progress::Progress;
-use crate::raft::throttle::Throttle;
+use crate::progress::Progress;
 
 /// How many chunks may wait to be sent.
 const QUEUE: usize = 1;

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use openraft::EntryPayload;
 
-use crate::raft::types::Entry;
+use crate::types::Entry;
 
 /// How much the cache may hold.
 #[derive(Clone, Copy, Debug)]
@@ -147,7 +147,7 @@ pub fn entry_size(entry: &Entry) -> usize {
 #[allow(clippy::unwrap_used, clippy::expect_used)]
 mod tests {
     use super::*;
-    use crate::raft::types::{LeaderId, LogId, Payload};
+    use crate::types::{LeaderId, LogId, Payload};
 
     fn entry(index: u64, size: usize) -> Entry {
         let log_id = LogId {

@@ -14,19 +14,18 @@ use std::ops::Range;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
+use hearth_store::deletion::Deletion;
+use hearth_store::engine::{LedgerReader, Op, Space};
+use hearth_store::writer::{Callback, Job, Writer};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
-
-use super::codec;
-use super::deletion::Deletion;
-use super::storage::{LedgerReader, Op, Space};
-use super::types::{Entry, LogId, TypeConfig, Vote};
-use super::writer::{Callback, Job, Writer};
 
 pub use self::entry_cache::CacheLimits;
 use self::entry_cache::EntryCache;
 use self::purger::Purger;
 use self::recover::{META_COMMITTED, META_PURGED, META_VOTE};
 pub use self::recover::{META_IDENTITY, META_RECOVERED, META_SKIPPED, RecoveredLog};
+use super::codec;
+use super::types::{Entry, LogId, TypeConfig, Vote};
 
 /// The log of this node. Clones are handles to the same log.
 #[derive(Clone)]

@@ -4,9 +4,8 @@
 
 use std::ops::Range;
 
+use hearth_store::deletion::Deletion;
 use tokio::sync::watch;
-
-use crate::raft::deletion::Deletion;
 
 /// The background task's handle. The task ends with the writer, or when this is dropped.
 #[derive(Debug)]
@@ -73,11 +72,11 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
+    use hearth_store::engine::{LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
+    use hearth_store::writer::Writer;
     use tokio::time::timeout;
 
     use super::*;
-    use crate::raft::storage::{LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
-    use crate::raft::writer::Writer;
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 

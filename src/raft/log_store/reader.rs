@@ -6,13 +6,13 @@ use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt, stream};
+use hearth_store::engine::{LedgerReader, Order, Space, damaged};
 use openraft::storage::RaftLogReader;
 
 use super::LogStore;
 use super::entry_cache::entry_size;
-use crate::raft::codec;
-use crate::raft::storage::{LedgerReader, Order, Space, damaged};
-use crate::raft::types::{Entry, TypeConfig, Vote};
+use crate::codec;
+use crate::types::{Entry, TypeConfig, Vote};
 
 /// How many entries are read from the engine at a time.
 const STEP: usize = 256;

@@ -5,15 +5,15 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
+use hearth_store::engine::{LedgerReader, Op, Order, Space, damaged};
 use openraft::EntryPayload;
 use openraft::impls::BasicNode;
 
 use super::entry_cache::{CacheLimits, EntryCache};
 use super::{Log, put_meta};
-use crate::raft::codec;
-use crate::raft::retention::LogPart;
-use crate::raft::storage::{LedgerReader, Op, Order, Space, damaged};
-use crate::raft::types::{Entry, LeaderId, LogId, Membership, NodeId, Vote};
+use crate::codec;
+use crate::retention::LogPart;
+use crate::types::{Entry, LeaderId, LogId, Membership, NodeId, Vote};
 
 /// Keys of the small records in [`Space::Meta`].
 pub(super) const META_VOTE: u64 = 1;

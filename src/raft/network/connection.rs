@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
+use hearth_transport::raft::AppendRequest;
+use hearth_transport::raft::raft_client::RaftClient;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkV2};
@@ -19,10 +21,8 @@ use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
 use super::{Purpose, Target, convert, snapshot};
-use crate::raft::snapshot::SnapshotFile;
-use crate::raft::types::{TypeConfig, Vote};
-use crate::wire::raft::AppendRequest;
-use crate::wire::raft::raft_client::RaftClient;
+use crate::snapshot::SnapshotFile;
+use crate::types::{TypeConfig, Vote};
 
 /// The timeout for opening a replication stream. openraft proposes the heartbeat interval, which is
 /// too short for a new connection to another region.

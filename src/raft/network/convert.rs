@@ -2,15 +2,15 @@
 
 use std::io;
 
+use hearth_transport::raft as wire;
 use openraft::raft::{
     AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderError,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tonic::Status;
 
-use crate::raft::codec;
-use crate::raft::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
-use crate::wire::raft as wire;
+use crate::codec;
+use crate::types::{Entry, LeaderId, LogId, TypeConfig, Vote};
 
 fn missing(what: &str) -> Status {
     Status::invalid_argument(format!("{what} is missing"))

@@ -4,12 +4,16 @@
 //! heartbeat.
 
 mod connection;
-pub(super) mod convert;
+pub(crate) mod convert;
 mod snapshot;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use hearth_state::messages::Erased;
+use hearth_store::engine::LedgerReader;
+use hearth_transport::raft::raft_client::RaftClient;
+use hearth_transport::{Dialer, Name, NodeName};
 use openraft::impls::BasicNode;
 use openraft::network::RaftNetworkFactory;
 use tokio::sync::watch;
@@ -19,11 +23,7 @@ use uuid::Uuid;
 use self::connection::RaftConnection;
 use super::address::Address;
 use super::peer_addresses::PeerAddresses;
-use super::storage::LedgerReader;
 use super::types::{NodeId, TypeConfig};
-use crate::state::messages::Erased;
-use crate::wire::raft::raft_client::RaftClient;
-use crate::wire::{Dialer, Name, NodeName};
 
 /// Maximum message size in bytes. A batch of entries is at most 4 MiB, but a single entry may be
 /// larger.

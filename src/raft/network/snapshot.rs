@@ -8,6 +8,14 @@ use std::io::{self, Read};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_state::messages::Erased;
+use hearth_store::engine::{LedgerReader, Order, Space};
+use hearth_store::throttle::Throttle;
+use hearth_transport::raft::raft_client::RaftClient;
+use hearth_transport::raft::snapshot_part::Part;
+use hearth_transport::raft::{
+    LedgerEndsRequest, LedgerRecord, LedgerRecords, SnapshotHead, SnapshotPart,
+};
 use openraft::raft::SnapshotResponse;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -15,17 +23,9 @@ use tonic::Status;
 use tonic::transport::Channel;
 
 use super::convert;
-use crate::raft::codec;
-use crate::raft::snapshot::SnapshotFile;
-use crate::raft::storage::{LedgerReader, Order, Space};
-use crate::raft::throttle::Throttle;
-use crate::raft::types::{SnapshotMeta, TypeConfig, Vote};
-use crate::state::messages::Erased;
-use crate::wire::raft::raft_client::RaftClient;
-use crate::wire::raft::snapshot_part::Part;
-use crate::wire::raft::{
-    LedgerEndsRequest, LedgerRecord, LedgerRecords, SnapshotHead, SnapshotPart,
-};
+use crate::codec;
+use crate::snapshot::SnapshotFile;
+use crate::types::{SnapshotMeta, TypeConfig, Vote};
 
 /// The size of one part of the file, in bytes.
 const FILE_PART: usize = 512 * 1024;

@@ -3,13 +3,14 @@
 use std::io;
 use std::ops::Range;
 
+use hearth_store::engine::{Order, Space};
+
 use super::StoppedNode;
-use crate::raft::codec;
-use crate::raft::crash_loop::Crash;
-use crate::raft::data_dir::OpenError;
-use crate::raft::entry_info::EntryInfo;
-use crate::raft::storage::{Order, Space};
-use crate::raft::types::Entry;
+use crate::codec;
+use crate::crash_loop::Crash;
+use crate::data_dir::OpenError;
+use crate::entry_info::EntryInfo;
+use crate::types::Entry;
 
 /// How many entries are in memory at a time. An entry can be many megabytes.
 const STEP: usize = 16;

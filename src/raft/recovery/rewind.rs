@@ -7,12 +7,12 @@
 use std::io;
 use std::ops::Range;
 
+use hearth_state::{Ledger, LogEntry, State};
+use hearth_store::engine::{Op, Order, Space, damaged};
 use openraft::EntryPayload;
 
 use super::{STEP, StoppedNode, snapshot_end};
-use crate::raft::storage::{Op, Order, Space, damaged};
-use crate::raft::types::LogId;
-use crate::state::{Ledger, LogEntry, State};
+use crate::types::LogId;
 
 const LEDGERS: [(Ledger, Space); 4] = [
     (Ledger::Audit, Space::Audit),

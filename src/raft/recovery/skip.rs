@@ -7,19 +7,19 @@
 use std::io;
 
 use bytes::Bytes;
+use hearth_state::{LogEntry, RequestId};
+use hearth_store::engine::{Op, Space};
 use openraft::EntryPayload;
 use uuid::Uuid;
 
 use super::{StoppedNode, put_identity, snapshot_end};
-use crate::raft::codec;
-use crate::raft::crash_loop::Crash;
-use crate::raft::data_dir::{INDEX, OpenError};
-use crate::raft::entry_info::EntryInfo;
-use crate::raft::identity::Identity;
-use crate::raft::log_store::{META_IDENTITY, META_RECOVERED, META_SKIPPED};
-use crate::raft::storage::{Op, Space};
-use crate::raft::types::{Entry, LogId};
-use crate::state::{LogEntry, RequestId};
+use crate::codec;
+use crate::crash_loop::Crash;
+use crate::data_dir::{INDEX, OpenError};
+use crate::entry_info::EntryInfo;
+use crate::identity::Identity;
+use crate::log_store::{META_IDENTITY, META_RECOVERED, META_SKIPPED};
+use crate::types::{Entry, LogId};
 
 /// What skipping an entry would change on one node.
 #[derive(Debug)]

@@ -16,11 +16,11 @@
 
 use std::io::{self, BufWriter, Read, Write};
 
+use hearth_store::engine::damaged;
 use sha2::{Digest, Sha256};
 
-use crate::raft::codec;
-use crate::raft::storage::damaged;
-use crate::raft::types::SnapshotMeta;
+use crate::codec;
+use crate::types::SnapshotMeta;
 
 const MAGIC: &[u8; 8] = b"HRTHSNAP";
 const FORMAT: u16 = 1;
@@ -240,7 +240,9 @@ impl<R: Read> SnapshotReader<R> {
             return Err(damaged("a snapshot does not match its digest"));
         }
         if counts != self.counts {
-            return Err(damaged("a snapshot does not match the counts in its trailer"));
+            return Err(damaged(
+                "a snapshot does not match the counts in its trailer",
+            ));
         }
         if self.input.inner.read(&mut [0])? != 0 {
             return Err(damaged("a snapshot has bytes after its end"));

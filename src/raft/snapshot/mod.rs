@@ -19,9 +19,10 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hearth_store::engine::damaged;
+
 use self::format::{SnapshotReader, SnapshotWriter};
 pub use self::receiver::{ReceivedLedgers, SnapshotReceiver, ledger_space};
-use super::storage::damaged;
 use super::types::{LogId, SnapshotMeta};
 
 const EXTENSION: &str = "snapshot";
@@ -301,7 +302,7 @@ mod tests {
     use std::sync::Barrier;
 
     use super::*;
-    use crate::raft::types::LeaderId;
+    use crate::types::LeaderId;
 
     fn meta(index: u64) -> SnapshotMeta {
         let leader_id = LeaderId {

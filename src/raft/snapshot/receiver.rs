@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hearth_store::engine::{Space, damaged};
 
 use super::format::{SnapshotReader, SnapshotWriter};
 use super::{SnapshotFile, SnapshotStore};
-use crate::raft::storage::{Space, damaged};
-use crate::raft::types::SnapshotMeta;
+use crate::types::SnapshotMeta;
 
 /// Sync after this many bytes. A single sync at the end would stall a shared disk for a long time.
 const MAX_UNSYNCED: usize = 8 * 1024 * 1024;
@@ -176,7 +176,7 @@ pub fn ledger_space(number: u8) -> io::Result<Space> {
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
-    use crate::raft::snapshot::format;
+    use crate::snapshot::format;
 
     #[test]
     fn a_received_snapshot_has_its_ledgers_and_leaves_no_temporary_files() {

@@ -5,15 +5,15 @@ use std::fs;
 use std::path::Path;
 
 use futures_util::TryStreamExt;
+use hearth_actors::{FrozenState, Replica};
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::NEWEST;
+use hearth_store::{Order, Space};
 use uuid::Uuid;
 
 use super::Values;
 use super::node::{SLED, Started, no_snapshots, start};
-use crate::actors::{FrozenState, Replica};
-use crate::base::clock::Timestamp;
-use crate::base::formats::NEWEST;
-use crate::raft::backup::{BackupError, BackupReader, Head, Record, RestoreError, restore};
-use crate::raft::{Order, Space};
+use crate::backup::{BackupError, BackupReader, Head, Record, RestoreError, restore};
 
 fn head(format: u8, index: u64) -> Head {
     Head {

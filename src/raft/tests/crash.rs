@@ -3,16 +3,17 @@
 
 use std::sync::{Arc, Mutex};
 
+use hearth_state::{Ledger, LedgerPut};
+use hearth_store::engine::{LedgerReader, LogEngine, MemoryDisk, Order, Space};
+use hearth_store::tables::Ledgers;
+use hearth_store::testing::Dice;
+use hearth_store::writer::Job;
 use openraft::storage::{IOFlushed, RaftLogReader, RaftLogStorage};
 use openraft::type_config::TypeConfigExt;
 
-use super::{Dice, Stack, entry, log_id, stack, vote};
-use crate::raft::ledgers::Ledgers;
-use crate::raft::log_store::{CacheLimits, LogStore};
-use crate::raft::storage::{LedgerReader, LogEngine, MemoryDisk, Order, Space};
-use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
-use crate::raft::writer::Job;
-use crate::state::{Ledger, LedgerPut};
+use super::{Stack, entry, log_id, stack, vote};
+use crate::log_store::{CacheLimits, LogStore};
+use crate::types::{Entry, LogId, TypeConfig, Vote};
 
 /// Everything that a store holds.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -319,7 +320,7 @@ async fn a_crash_loses_nothing_that_was_durable() {
 
 #[tokio::test]
 async fn a_log_with_a_hole_or_a_damaged_entry_is_refused() {
-    use crate::raft::storage::{Batch, Op};
+    use hearth_store::engine::{Batch, Op};
     let dir = tempfile::tempdir().unwrap();
     let error_after = |bad: Op| async {
         let disk = MemoryDisk::new();
@@ -331,7 +332,7 @@ async fn a_log_with_a_hole_or_a_damaged_entry_is_refused() {
         stack.writer.stop().await.unwrap();
         let mut engine = disk.open().unwrap();
         engine.write(Batch { ops: vec![bad] }).unwrap();
-        crate::raft::log_store::RecoveredLog::read(&*engine.reader(), CacheLimits::default())
+        crate::log_store::RecoveredLog::read(&*engine.reader(), CacheLimits::default())
             .err()
             .map(|e| e.to_string())
     };

@@ -5,9 +5,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::Dice;
+use hearth_store::engine::{Batch, LogEngine, MemoryDisk, Op, SledEngine, Space};
+use hearth_store::testing::Dice;
+
 use super::sled::{CACHE, copy, everything, put, write};
-use crate::raft::storage::{Batch, LogEngine, MemoryDisk, Op, SledEngine, Space};
 
 /// The initial number of archive records: enough for several copy steps.
 const ARCHIVED: u64 = 1000;

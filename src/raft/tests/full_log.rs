@@ -6,14 +6,15 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use hearth_actors::FrozenState;
+use hearth_store::engine::{Op, Space};
+
 use super::node::{SLED, no_snapshots, start};
 use super::{Values, entry};
-use crate::actors::FrozenState;
-use crate::raft::codec::{encode_entry, encode_position};
-use crate::raft::data_dir::DataDir;
-use crate::raft::snapshot::SnapshotStore;
-use crate::raft::storage::{Op, Space};
-use crate::raft::types::SnapshotMeta;
+use crate::codec::{encode_entry, encode_position};
+use crate::data_dir::DataDir;
+use crate::snapshot::SnapshotStore;
+use crate::types::SnapshotMeta;
 
 /// The size of a chat message with its envelope.
 const ENTRY: usize = 300;

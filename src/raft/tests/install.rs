@@ -4,14 +4,14 @@
 use std::ops::RangeInclusive;
 use std::path::Path;
 
+use hearth_store::engine::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
 use openraft::storage::RaftStateMachine;
 
 use super::{Stack, log_id, stack};
-use crate::raft::log_store::CacheLimits;
-use crate::raft::snapshot::format::SnapshotWriter;
-use crate::raft::snapshot::{SnapshotFile, SnapshotReceiver, SnapshotStore};
-use crate::raft::storage::{Batch, LedgerReader, LogEngine, MemoryDisk, Op, Order, Space};
-use crate::raft::types::SnapshotMeta;
+use crate::log_store::CacheLimits;
+use crate::snapshot::format::SnapshotWriter;
+use crate::snapshot::{SnapshotFile, SnapshotReceiver, SnapshotStore};
+use crate::types::SnapshotMeta;
 
 fn meta() -> SnapshotMeta {
     SnapshotMeta {

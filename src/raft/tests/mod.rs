@@ -1,20 +1,17 @@
 //! Tests of the whole Raft layer, with a small test state machine.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-mod archive;
 mod backup;
 mod crash;
 mod defragmentation;
 mod full_log;
 mod install;
-mod model;
 mod network;
 mod node;
 mod recovery;
 mod refusals;
 mod sled;
 mod suite;
-mod writer;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -23,23 +20,23 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use hearth_actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
+use hearth_state::messages::Erased;
+use hearth_state::{Ledger, LedgerPut, Mark, Reply};
+use hearth_store::engine::{LedgerReader, LogEngine};
+use hearth_store::expired_ranges::GivenUp;
+use hearth_store::index::ArchiveIndex;
+use hearth_store::tables::Ledgers;
+use hearth_store::writer::Writer;
 use openraft::EntryPayload;
 use tokio::sync::watch;
 
 use super::compaction::{CompactionPolicy, LogGrowth};
-use super::given_up::GivenUp;
-use super::index::ArchiveIndex;
-use super::ledgers::Ledgers;
 use super::log_store::{CacheLimits, LogStore, RecoveredLog};
 use super::progress::Progress;
 use super::snapshot::SnapshotStore;
 use super::state_machine::{Dependencies, StateMachine};
-use super::storage::{LedgerReader, LogEngine};
 use super::types::{Entry, LeaderId, LogId, Payload, Vote};
-use super::writer::Writer;
-use crate::actors::{Applied, BatchObserver, FatalError, FrozenState, Replica};
-use crate::state::messages::Erased;
-use crate::state::{Ledger, LedgerPut, Mark, Reply};
 
 /// Holds the newest value of each key with its log index. The first byte of a payload is the key,
 /// the rest the value.
@@ -211,19 +208,6 @@ async fn stack(engine: impl LogEngine, snapshots: &Path, limits: CacheLimits) ->
         log,
         machine,
     })
-}
-
-/// A seeded random number generator (splitmix64), so that failures are reproducible.
-pub struct Dice(pub u64);
-
-impl Dice {
-    pub fn roll(&mut self, sides: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % sides
-    }
 }
 
 fn log_id(term: u64, index: u64) -> LogId {

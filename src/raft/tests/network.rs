@@ -6,6 +6,17 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_base::config::Store;
+use hearth_base::secrets::Secret;
+use hearth_state::Mark;
+use hearth_store::engine::Op;
+use hearth_store::{FindByMark, Order, Space};
+use hearth_transport::raft::raft_client::RaftClient;
+use hearth_transport::raft::snapshot_part::Part;
+use hearth_transport::raft::{
+    Ballot, LedgerRecord, LedgerRecords, LogId, SnapshotHead, SnapshotPart, VoteRequest,
+};
+use hearth_transport::{Credentials, Dialer, Incoming, Name, NodeName};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 use tonic::Code;
@@ -14,23 +25,13 @@ use uuid::Uuid;
 
 use super::node::{SLED, Started, no_snapshots};
 use super::{TestReplica, log_id};
-use crate::base::secrets::Secret;
-use crate::config::Store;
-use crate::raft::codec::encode_meta;
-use crate::raft::data_dir::DataDir;
-use crate::raft::log_store::META_IDENTITY;
-use crate::raft::snapshot::format::SnapshotWriter;
-use crate::raft::start::open_with;
-use crate::raft::storage::Op;
-use crate::raft::types::SnapshotMeta;
-use crate::raft::{Address, FindByMark, Identity, Order, RaftNode, RaftService, Space, StartMode};
-use crate::state::Mark;
-use crate::wire::raft::raft_client::RaftClient;
-use crate::wire::raft::snapshot_part::Part;
-use crate::wire::raft::{
-    Ballot, LedgerRecord, LedgerRecords, LogId, SnapshotHead, SnapshotPart, VoteRequest,
-};
-use crate::wire::{Credentials, Dialer, Incoming, Name, NodeName};
+use crate::codec::encode_meta;
+use crate::data_dir::DataDir;
+use crate::log_store::META_IDENTITY;
+use crate::snapshot::format::SnapshotWriter;
+use crate::start::open_with;
+use crate::types::SnapshotMeta;
+use crate::{Address, Identity, RaftNode, RaftService, StartMode};
 
 /// A node with its gRPC server.
 struct Member {
@@ -240,7 +241,11 @@ async fn a_late_node_gets_a_snapshot_and_all_ledger_records() {
     assert_eq!(archive.len(), 201);
     let index = late.started.node.archive_index();
     let found = index.find(Mark([3; 16]), 1..1000, Order::Ascending, 1000);
-    assert_eq!(found.unwrap().len(), 40, "the index keys were transferred too");
+    assert_eq!(
+        found.unwrap().len(),
+        40,
+        "the index keys were transferred too"
+    );
     let left = std::fs::read_dir(two.path().join("snapshots"))
         .unwrap()
         .count();

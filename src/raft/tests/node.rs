@@ -6,13 +6,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::config::Store;
+use hearth_store::engine::{Engine, MemoryDisk};
+use hearth_store::testing::Dice;
+use hearth_store::{Order, Space};
 use openraft::async_runtime::WatchReceiver;
 
-use super::{Dice, INVALID, TestReplica};
-use crate::config::Store;
-use crate::raft::start::open_with;
-use crate::raft::storage::{Engine, MemoryDisk};
-use crate::raft::{Order, Payload, RaftNode, Space, StartMode};
+use super::{INVALID, TestReplica};
+use crate::start::open_with;
+use crate::{Payload, RaftNode, StartMode};
 
 pub const SLED: Engine = Engine::Sled {
     cache_bytes: 8 << 20,

@@ -5,20 +5,21 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use hearth_actors::FrozenState;
+use hearth_base::config::Store;
+use hearth_store::Space;
+use hearth_store::engine::Op;
+use hearth_store::engine::{Engine, MemoryDisk};
 use openraft::impls::BasicNode;
 
 use super::node::{SLED, Started, frequent_snapshots, no_snapshots, start};
 use super::{TestReplica, Values, log_id};
-use crate::actors::FrozenState;
-use crate::config::Store;
-use crate::raft::data_dir::DataDir;
-use crate::raft::log_store::META_IDENTITY;
-use crate::raft::snapshot::SnapshotStore;
-use crate::raft::start::open_with;
-use crate::raft::storage::Op;
-use crate::raft::storage::{Engine, MemoryDisk};
-use crate::raft::types::{Membership, SnapshotMeta, StoredMembership};
-use crate::raft::{Identity, Space, StartMode, StoppedNode};
+use crate::data_dir::DataDir;
+use crate::log_store::META_IDENTITY;
+use crate::snapshot::SnapshotStore;
+use crate::start::open_with;
+use crate::types::{Membership, SnapshotMeta, StoredMembership};
+use crate::{Identity, StartMode, StoppedNode};
 
 /// The directory of a node whose last log entry adds two more voters.
 async fn one_of_three(dir: &Path, engine: &Engine, config: &Store) -> Started {

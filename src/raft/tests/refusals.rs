@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use hearth_store::engine::{Engine, MemoryDisk};
+
 use super::TestReplica;
 use super::node::{SLED, no_snapshots, start};
-use crate::raft::StartMode;
-use crate::raft::start::open_with;
-use crate::raft::storage::{Engine, MemoryDisk};
+use crate::StartMode;
+use crate::start::open_with;
 
 async fn filled(dir: &Path, engine: Engine) {
     let started = start(dir, engine, &no_snapshots()).await;
@@ -65,7 +66,7 @@ async fn the_log_and_the_identity_must_belong_together() {
         "{why}"
     );
 
-    let other = crate::raft::Identity::found_cluster(1).unwrap();
+    let other = crate::Identity::found_cluster(1).unwrap();
     other.write(dir.path()).unwrap();
     let why = refusal(dir.path(), SLED).await;
     assert!(why.contains("belongs to another one"), "{why}");

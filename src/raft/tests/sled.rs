@@ -7,12 +7,12 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use hearth_store::engine::{Batch, LedgerReader, LogEngine, Op, Order, SledEngine, Space};
+use hearth_store::testing::Dice;
 
-use super::Dice;
 use super::crash::{Run, read_all};
 use super::stack;
-use crate::raft::log_store::CacheLimits;
-use crate::raft::storage::{Batch, LedgerReader, LogEngine, Op, Order, SledEngine, Space};
+use crate::log_store::CacheLimits;
 
 pub(super) const CACHE: u64 = 8 << 20;
 

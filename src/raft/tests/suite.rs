@@ -1,14 +1,14 @@
 //! openraft's own test suite for log storage and state machines.
 
+use hearth_store::engine::{Engine, MemoryDisk};
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 use tempfile::TempDir;
 
 use super::{TestReplica, stack};
-use crate::raft::log_store::{CacheLimits, LogStore};
-use crate::raft::state_machine::StateMachine;
-use crate::raft::storage::{Engine, MemoryDisk};
-use crate::raft::types::TypeConfig;
+use crate::log_store::{CacheLimits, LogStore};
+use crate::state_machine::StateMachine;
+use crate::types::TypeConfig;
 
 /// Builds a store on a new engine for each case.
 struct Builder {

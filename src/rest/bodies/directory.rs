@@ -1,10 +1,9 @@
 //! JSON bodies of `/hearth/v1/directory`.
 
+use hearth_base::secrets::Secret;
+use hearth_service::ldap::Check;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use crate::actions::directory::Check;
-use crate::base::secrets::Secret;
 
 /// The credentials of a directory user whose login is tested.
 #[derive(Deserialize, JsonSchema)]

@@ -2,13 +2,12 @@
 
 use std::borrow::Cow;
 
+use hearth_migrate::csv_users::{SampleRow, Staff};
+use hearth_service::csv_import::Taken;
+use hearth_service::import::line::Line;
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
-
-use crate::actions::import::line::Line;
-use crate::actions::staff::Taken;
-use crate::import::staff::{SampleRow, Staff};
 
 /// What a CSV import changed, and how the file was read.
 #[derive(Serialize, JsonSchema)]

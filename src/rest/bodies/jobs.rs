@@ -1,12 +1,12 @@
 //! JSON bodies of `/hearth/v1/jobs`.
 
+use hearth_service::csv_import::Notices;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::DateTime;
 use super::import::CsvParsing;
-use crate::actions::staff::Notices;
 
 /// One request of a job.
 #[derive(Deserialize, JsonSchema)]

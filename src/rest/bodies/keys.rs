@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::DateTime;
-use super::rights::Grant;
+use super::permissions::Grant;
 
 /// The settings of an API key.
 #[derive(Deserialize, JsonSchema)]

@@ -7,7 +7,7 @@ use super::cluster::{ClusterMember, ClusterMembers};
 use super::devices::{Device, Devices};
 use super::jobs::{Job, JobFailure, JobFailures, Jobs};
 use super::keys::{ApiKey, ApiKeys};
-use super::rights::{RightsList, UserRights};
+use super::permissions::{RightsList, UserRights};
 use super::webhooks::{Webhook, Webhooks};
 
 pub trait JsonList {

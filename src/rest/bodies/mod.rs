@@ -13,18 +13,16 @@ pub mod import;
 pub mod jobs;
 pub mod keys;
 mod lists;
+pub mod permissions;
 pub mod privacy;
-pub mod rights;
 pub mod webhooks;
 
 use std::borrow::Cow;
 
+use hearth_base::clock::Timestamp;
+pub use lists::JsonList;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Serialize, Serializer};
-
-use crate::base::clock::Timestamp;
-
-pub use lists::JsonList;
 
 /// The type of a JSON body, as the routing table names it.
 #[derive(Clone, Copy, Debug)]

@@ -1,10 +1,10 @@
 //! Dates: milliseconds since the epoch internally, `xs:dateTime` in XML, a number in JSON.
 
 use chrono::{DateTime, Datelike, Timelike};
+use hearth_base::iso_date::parse_iso;
 
 use super::json::Json;
 use super::read::Expected;
-use crate::base::iso_date::parse_iso;
 
 /// A point in time, in milliseconds since 1970-01-01T00:00:00Z.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]

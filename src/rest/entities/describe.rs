@@ -4,20 +4,20 @@
 /// Lets entities be read as whole bodies.
 macro_rules! readable {
     ($($entity:ty),+ $(,)?) => {$(
-        impl $crate::rest::entities::entity::Readable for $entity {
+        impl $crate::entities::entity::Readable for $entity {
             fn from_xml(
                 bytes: &[u8],
-                limits: &$crate::rest::entities::Limits,
-            ) -> Result<Self, $crate::rest::entities::BadBody> {
-                use $crate::rest::entities::entity::{read_document, read_root};
+                limits: &$crate::entities::Limits,
+            ) -> Result<Self, $crate::entities::BadBody> {
+                use $crate::entities::entity::{read_document, read_root};
                 read_document(bytes, limits, read_root::<Self>)
             }
 
             fn from_json(
                 bytes: &[u8],
-                limits: &$crate::rest::entities::Limits,
-            ) -> Result<Option<Self>, $crate::rest::entities::BadBody> {
-                use $crate::rest::entities::entity::{read_top, read_value};
+                limits: &$crate::entities::Limits,
+            ) -> Result<Option<Self>, $crate::entities::BadBody> {
+                use $crate::entities::entity::{read_top, read_value};
                 read_value(bytes, limits, read_top::<Self>)
             }
         }
@@ -50,7 +50,7 @@ macro_rules! entity {
             ),* $(,)?
         }
     ) => {
-        $crate::rest::entities::describe::entity! {
+        $crate::entities::describe::entity! {
             $(#[doc = $doc])+
             pub struct $name $(<$life>)? ($root $(, $other)*) {
                 $($(#[doc = $field_doc])+ $field: $type => $place,)*
@@ -75,21 +75,21 @@ macro_rules! entity {
         }
 
         const _: () = {
-            use $crate::actions::pages::{FieldType, FieldValue};
-            use $crate::rest::entities::entity::Entity;
-            use $crate::rest::entities::field::{Field, Selection};
-            use $crate::rest::entities::json::{JsonWriter, Node};
-            use $crate::rest::entities::place::Place;
-            use $crate::rest::entities::read::FieldError;
-            use $crate::rest::entities::schema;
-            use $crate::rest::entities::shape::Shape;
-            use $crate::rest::entities::xml::{Element, XmlWriter};
+            use hearth_service::pagination::{FieldType, FieldValue};
+            use $crate::entities::entity::Entity;
+            use $crate::entities::field::{Field, Selection};
+            use $crate::entities::json::{JsonWriter, Node};
+            use $crate::entities::field_spec::Place;
+            use $crate::entities::read::FieldError;
+            use $crate::entities::schema;
+            use $crate::entities::shape::Shape;
+            use $crate::entities::xml::{Element, XmlWriter};
 
             /// The wire mapping of each field, by field name.
             #[allow(non_upper_case_globals)]
             mod places {
                 #[allow(unused_imports)]
-                use $crate::rest::entities::place::{Place, attribute, bare, element, wrapped};
+                use $crate::entities::field_spec::{Place, attribute, bare, element, wrapped};
                 $(pub const $field: Place = $place;)*
             }
 
@@ -160,7 +160,7 @@ macro_rules! list {
             $field:ident: $type:ty => $place:expr
         } of $item:ty
     ) => {
-        $crate::rest::entities::describe::entity! {
+        $crate::entities::describe::entity! {
             $(#[doc = $doc])+
             pub struct $name($root) {
                 $(#[doc = $field_doc])+
@@ -168,11 +168,11 @@ macro_rules! list {
             }
         }
 
-        impl $crate::rest::entities::List for $name {
+        impl $crate::entities::List for $name {
             type Item<'a> = $item;
-            const ITEMS: $crate::rest::entities::place::Place = {
+            const ITEMS: $crate::entities::field_spec::Place = {
                 #[allow(unused_imports)]
-                use $crate::rest::entities::place::bare;
+                use $crate::entities::field_spec::bare;
                 $place
             };
         }

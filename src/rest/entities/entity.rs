@@ -1,14 +1,14 @@
 //! The traits of entities: serialization to and parsing from XML and JSON, and the OpenAPI schema.
 
+use hearth_service::pagination::{FieldType, FieldValue};
 use serde_json::Value;
 
 use super::encoding;
 use super::field::Selection;
+use super::field_spec::Place;
 use super::json::{self, Json, JsonWriter, Node};
-use super::place::Place;
 use super::read::{BadBody, FieldError, Limits};
 use super::xml::{self, Element, XmlWriter};
-use crate::actions::pages::{FieldType, FieldValue};
 
 /// The two representations that the API supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

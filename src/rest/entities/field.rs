@@ -2,10 +2,11 @@
 
 use std::borrow::Cow;
 
+use hearth_service::pagination::{FieldType, FieldValue};
+
 use super::date::Date;
 use super::list::Item;
 use super::secret::Secret;
-use crate::actions::pages::{FieldType, FieldValue};
 
 /// The Rust type of a field.
 pub trait Field {

@@ -2,17 +2,17 @@
 
 use std::borrow::Cow;
 
+use hearth_service::pagination::{FieldType, FieldValue};
 use serde_json::Value;
 
 use super::entity::Entity;
 use super::field::Selection;
+use super::field_spec::{Form, Place};
 use super::json::{Json, JsonWriter, Node};
-use super::place::{Form, Place};
 use super::read::{self, Expected, FieldError};
 use super::schema;
 use super::shape::{Scalar, Shape, unexpected};
 use super::xml::{Element, XmlWriter};
-use crate::actions::pages::{FieldType, FieldValue};
 
 /// What a list holds: strings or entities.
 pub trait Item: Sized {

@@ -10,9 +10,9 @@ mod encoding;
 mod entity;
 mod escape;
 mod field;
+mod field_spec;
 mod json;
 mod list;
-mod place;
 mod read;
 mod row;
 mod schema;
@@ -43,32 +43,31 @@ pub mod vcard;
 #[cfg(test)]
 mod tests;
 
+pub use affiliations::{Admins, AffiliationList, Members, Outcasts, Owners};
+pub use audit::{AuditEntry, AuditLog};
 pub use date::Date;
 pub use encoding::{format_of, json as json_text};
 pub use entity::{Entity, Format, Readable, encode};
-pub use list::Item;
-pub use read::{BadBody, Limits};
-pub use row::{Layout, Row, RowEncoder};
-pub use schema::reference;
-pub use secret::Secret;
-pub use streaming::{List, ListWriter};
-
-pub use affiliations::{Admins, AffiliationList, Members, Outcasts, Owners};
-pub use audit::{AuditEntry, AuditLog};
 pub use error::ErrorBody;
 pub use files::{UploadedFile, UploadedFiles};
 pub use groups::{Group, Groups, SharedGroup, SharedGroups};
 pub use invitations::{Invitation, Invitations};
+pub use list::Item;
 pub use messages::{Message, UnreadMessages};
 pub use nodes::{ClusterNode, ClusterNodes, Clustering};
 pub use occupants::{Occupant, Occupants, Participant, Participants, RoomMessage, RoomMessages};
 pub use properties::{Properties, Property};
 pub use pubsub::{PubSubItem, PubSubItems, PubSubNode, PubSubNodes};
 pub use quotas::{QuotaUsage, QuotaUsages};
+pub use read::{BadBody, Limits};
 pub use rooms::{ChatRoom, ChatRooms, RoomResult, RoomResults};
 pub use rosters::{Roster, RosterItem};
+pub use row::{Layout, Row, RowEncoder};
+pub use schema::reference;
+pub use secret::Secret;
 pub use services::{ChatService, ChatServices};
 pub use sessions::{Session, Sessions, SessionsCount};
+pub use streaming::{List, ListWriter};
 pub use users::{NewUsers, People, Person, User, UserGroups, Users};
 
 /// Schemas by name.

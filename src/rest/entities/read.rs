@@ -99,7 +99,7 @@ pub fn boolean_text(text: &str) -> Result<Option<bool>, Expected> {
         "" => Ok(None),
         "1" => Ok(Some(true)),
         "0" => Ok(Some(false)),
-        word => crate::state::properties::boolean::parse(word)
+        word => hearth_state::properties::boolean::parse(word)
             .map(Some)
             .ok_or(BOOLEAN),
     }

@@ -1,5 +1,6 @@
 //! Rows: the items of any list behind one interface, so that pagination is written once.
 
+use hearth_service::pagination::{Envelope, FieldPath, FieldValue};
 use serde_json::Value;
 
 use super::entity::Format;
@@ -8,7 +9,6 @@ use super::json::JsonWriter;
 use super::list::Item;
 use super::streaming::List;
 use super::xml::XmlWriter;
-use crate::actions::pages::{Envelope, FieldPath, FieldValue};
 
 pub trait Row {
     fn field(&self, path: &FieldPath) -> FieldValue<'_>;

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::place::{Form, Place};
+use super::field_spec::{Form, Place};
 
 /// A reference to the schema of the entity `name`.
 pub fn reference(name: &str) -> Value {

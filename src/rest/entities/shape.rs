@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use serde_json::{Value, json};
 
 use super::date::Date;
+use super::field_spec::{Form, Place};
 use super::json::{Json, JsonWriter, Node};
-use super::place::{Form, Place};
 use super::read::{self, Expected, FieldError, INTEGER};
 use super::schema;
 use super::secret::Secret;

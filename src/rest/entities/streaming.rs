@@ -4,9 +4,9 @@ use std::marker::PhantomData;
 
 use super::entity::{Entity, Format};
 use super::field::Selection;
+use super::field_spec::Place;
 use super::json::JsonWriter;
 use super::list::Item;
-use super::place::Place;
 use super::xml::XmlWriter;
 
 /// An entity that is nothing but a list.

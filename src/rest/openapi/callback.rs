@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::schemas::Schemas;
 use super::{content, headers};
-use crate::rest::bodies::JsonType;
-use crate::rest::bodies::changes::WebhookDelivery;
+use crate::bodies::JsonType;
+use crate::bodies::changes::WebhookDelivery;
 
 /// The headers of Standard Webhooks.
 const HEADERS: [(&str, &str); 3] = [

@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 
 use super::reference::Text;
 use super::schemas::Schemas;
-use crate::rest::bodies::JsonType;
-use crate::rest::bodies::changes::{ChangeBatch, ChangesLostError, StreamData};
-use crate::rest::bodies::import::ImportLine;
-use crate::rest::bodies::jobs::JobLineFields;
-use crate::rest::entities::{self, Entity, ErrorBody};
-use crate::rest::routes::{Gives, Takes};
+use crate::bodies::JsonType;
+use crate::bodies::changes::{ChangeBatch, ChangesLostError, StreamData};
+use crate::bodies::import::ImportLine;
+use crate::bodies::jobs::JobLineFields;
+use crate::entities::{self, Entity, ErrorBody};
+use crate::routes::{Gives, Takes};
 
 /// Names the schema of each line or event in a stream, for which OpenAPI 3.0 has no keyword.
 const ITEM_SCHEMA: &str = "x-itemSchema";

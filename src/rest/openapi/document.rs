@@ -9,9 +9,9 @@ use super::operation::operation;
 use super::reference::{Text, texts};
 use super::schemas::Schemas;
 use super::{headers, userservice};
-use crate::rest::entities::{self, Admins, Entity, Members, Outcasts, Owners};
-use crate::rest::routes::{Base, Route};
-use crate::rest::server::auth::Kinds;
+use crate::entities::{self, Admins, Entity, Members, Outcasts, Owners};
+use crate::routes::{Base, Route};
+use crate::server::auth::Kinds;
 
 /// Client generators for Java, Python and other languages support this version, and few support a
 /// newer one.

@@ -2,8 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::rest::routes::{Access, Endpoint, Gives, Route};
-use crate::rest::server::item::has_version;
+use crate::routes::{Access, Endpoint, Gives, Route};
+use crate::server::item::has_version;
 
 /// The response headers, each with its JSON type and description.
 const RESPONSE_HEADERS: [(&str, &str, &str); 10] = [

@@ -13,20 +13,19 @@ mod schemas;
 #[cfg(test)]
 mod tests;
 mod userservice;
-mod yaml;
+pub(crate) mod yaml;
 
 use std::sync::OnceLock;
 
 use actix_web::http::StatusCode;
 use bytes::Bytes;
+use document::Subject;
+pub use page::{DOCS, File, file};
 
 use super::request::error::Result;
 use super::request::{Answer, Call};
 use super::routes::Base;
 use super::server::auth::{Kinds, kinds};
-use document::Subject;
-
-pub use page::{DOCS, File, file};
 
 /// A document as JSON and as YAML.
 struct Written {

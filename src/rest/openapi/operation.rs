@@ -10,8 +10,8 @@ use super::document::{BASIC, SECRET, Subject};
 use super::parts::{path_parameter, query_parameter, reason};
 use super::reference::Text;
 use super::{callback, content, headers};
-use crate::rest::routes::{Access, Endpoint, Gives, Route, Takes};
-use crate::rest::server::auth::Kinds;
+use crate::routes::{Access, Endpoint, Gives, Route, Takes};
+use crate::server::auth::Kinds;
 
 pub fn operation(subject: &Subject, route: &Route, endpoint: &Endpoint) -> Value {
     let text = subject.text(&format!("## {} {}", endpoint.method, route.path));

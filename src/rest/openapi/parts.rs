@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use serde_json::{Value, json};
 
-use crate::rest::routes::Parameter;
+use crate::routes::Parameter;
 
 /// The description and an example of each path parameter.
 const NAMES: [(&str, &str, &str); 18] = [
@@ -23,7 +23,11 @@ const NAMES: [(&str, &str, &str); 18] = [
         "The `nodeID` of a node",
         "0b8e7b1e-2f5b-4c0e-9d8f-7a1c2d3e4f50",
     ),
-    ("affiliation", "One of the four affiliation lists of a room", "members"),
+    (
+        "affiliation",
+        "One of the four affiliation lists of a room",
+        "members",
+    ),
     ("id", "The `id` of the node or device", "3"),
     ("file", "The `id` of an uploaded file", "4711"),
     ("name", "An API key", "portal"),
@@ -35,11 +39,7 @@ const NAMES: [(&str, &str, &str); 18] = [
         "A user, by name or by JID; or the service, by its address",
         "pubsub.example.org",
     ),
-    (
-        "node",
-        "A PubSub node",
-        "urn:xmpp:bookmarks:1",
-    ),
+    ("node", "A PubSub node", "urn:xmpp:bookmarks:1"),
     ("item", "The `id` of an item", "tea@conference.example.org"),
 ];
 /// The values of `{affiliation}`. Its other spellings exist only for old clients.

@@ -7,7 +7,7 @@ use schemars::transform::RecursiveTransform;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
-use crate::rest::bodies::JsonType;
+use crate::bodies::JsonType;
 
 /// Collects the schemas that the operations of one document refer to.
 ///

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::operation::refusals;
 use super::*;
-use crate::rest::routes::{Base, Route};
+use crate::routes::{Base, Route};
 
 fn document(base: Base, kinds: Kinds) -> Value {
     serde_json::from_slice(&write(base, kinds).json).unwrap()
@@ -113,7 +113,7 @@ fn no_two_schemas_have_the_same_name() {
             operation::operation(&subject, route, endpoint);
         }
     }
-    let entities = crate::rest::entities::own_schemas().into_iter();
+    let entities = crate::entities::own_schemas().into_iter();
     let mut seen: BTreeSet<String> = entities.map(|(name, _)| name.to_owned()).collect();
     for (name, _) in subject.schemas.take() {
         assert!(!name.ends_with(|c: char| c.is_ascii_digit()), "{name}");

@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 use super::document::Subject;
 use super::headers;
 use super::parts::{query_parameter, reason};
-use crate::rest::routes::Parameter;
-use crate::rest::userservice::TYPES;
+use crate::routes::Parameter;
+use crate::userservice::TYPES;
 
 pub const TAG: &str = "User Service";
 

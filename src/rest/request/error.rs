@@ -3,10 +3,9 @@
 use std::borrow::Cow;
 
 use actix_web::http::StatusCode;
-
-use crate::actions::ServiceError;
-use crate::state::Refusal;
-use crate::telemetry::LogRateLimit;
+use hearth_base::telemetry::LogRateLimit;
+use hearth_service::ServiceError;
+use hearth_state::Refusal;
 
 /// An HTTP status with the three fields of the standard error entity.
 #[derive(Clone, Debug, PartialEq, Eq)]

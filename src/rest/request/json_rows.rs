@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 
 use actix_web::http::StatusCode;
+use hearth_service::pagination::FieldType;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde::Serialize;
@@ -10,9 +11,8 @@ use serde_json::{Map, Value, json};
 
 use super::Answer;
 use super::rows::{Rows, Visitor};
-use crate::actions::pages::FieldType;
-use crate::rest::bodies::JsonList;
-use crate::rest::entities::Layout;
+use crate::bodies::JsonList;
+use crate::entities::Layout;
 
 impl Answer {
     /// 200 with a list that can be paginated.

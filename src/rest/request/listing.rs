@@ -9,12 +9,12 @@ use std::sync::Arc;
 use actix_web::http::StatusCode;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use hearth_base::jid::{Jid, Localpart};
+use hearth_service::pagination::FieldType;
 
 use super::Answer;
 use super::rows::{Rows, Visitor};
-use crate::actions::pages::FieldType;
-use crate::base::jid::{Jid, Localpart};
-use crate::rest::entities::{Format, Item, Layout, List, ListWriter};
+use crate::entities::{Format, Item, Layout, List, ListWriter};
 
 /// A chunk is sent once it has this many bytes.
 const PIECE: usize = 32 * 1024;

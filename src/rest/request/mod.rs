@@ -15,21 +15,19 @@ use std::sync::Arc;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use bytes::Bytes;
+pub use deadline::Deadline;
+use error::{ApiError, Result};
 use futures_util::stream::LocalBoxStream;
+use hearth_base::userref::PathUser;
+use hearth_service::backup::Download;
+use hearth_service::{Caller, Service};
+use hearth_state::State;
+use path::Query;
+use rows::{PageRange, Rows};
 use serde::Serialize;
 use serde_json::json;
 
 use super::entities::{self, BadBody, Entity, Format, Limits, Readable};
-use crate::actions::backup::Download;
-use crate::actions::{Caller, Service};
-use crate::base::userref::PathUser;
-use crate::state::State;
-
-use error::{ApiError, Result};
-use path::Query;
-
-pub use deadline::Deadline;
-use rows::{PageRange, Rows};
 
 /// Headers that a handler adds to its response.
 #[derive(Clone, Debug, Default)]

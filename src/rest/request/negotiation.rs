@@ -3,7 +3,7 @@
 //! Parameters such as `charset` are ignored, and responses are UTF-8. `Accept-Encoding` and
 //! `Content-Encoding` are ignored too: bodies are never compressed or decompressed.
 
-use crate::rest::entities::Format;
+use crate::entities::Format;
 
 /// The best quality, in thousandths.
 const BEST: u16 = 1000;

@@ -1,8 +1,7 @@
 //! Splits and decodes the path and the query of a request.
 
+use hearth_state::properties::boolean;
 use percent_encoding::percent_decode_str;
-
-use crate::state::properties::boolean;
 
 /// A path with an invalid percent-escape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

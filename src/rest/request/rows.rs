@@ -1,8 +1,9 @@
 //! What the handler of a list returns: typed rows that are not encoded yet.
 
+use hearth_service::pagination::FieldType;
+
 use super::Answer;
-use crate::actions::pages::FieldType;
-use crate::rest::entities::{Layout, Row};
+use crate::entities::{Layout, Row};
 
 /// Receives rows, and returns whether it wants another one.
 pub type Visitor<'v> = dyn FnMut(&dyn Row) -> bool + 'v;

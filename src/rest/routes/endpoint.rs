@@ -3,13 +3,13 @@
 
 use actix_web::http::Method;
 use futures_util::future::LocalBoxFuture;
+use hearth_base::scopes::{Area, Scope};
 use schemars::JsonSchema;
 
-use crate::base::scopes::{Area, Scope};
-use crate::rest::bodies::JsonType;
-use crate::rest::entities::Entity;
-use crate::rest::request::error::Result;
-use crate::rest::request::{Answer, Call};
+use crate::bodies::JsonType;
+use crate::entities::Entity;
+use crate::request::error::Result;
+use crate::request::{Answer, Call};
 
 pub type Handler = fn(Call) -> LocalBoxFuture<'static, Result<Answer>>;
 

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use actix_web::http::Method;
 
 use super::{Access, Base, Endpoint, Route};
-use crate::rest::entities::AffiliationList;
+use crate::entities::AffiliationList;
 
 /// A route and the segments of its path.
 type Pattern = (&'static Route, Vec<&'static str>);

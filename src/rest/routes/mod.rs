@@ -4,7 +4,7 @@
 //! area of the API has its own table.
 
 mod endpoint;
-mod find;
+pub(crate) mod find;
 mod pubsub;
 mod quotas;
 mod rooms;

@@ -1,9 +1,11 @@
 //! The PubSub routes, which Openfire's API does not have.
 
+use hearth_base::scopes::Area;
+
 use super::endpoint::{delete, get, handler, section};
 use super::{Route, Section};
-use crate::base::scopes::Area;
-use crate::rest::{entities, pubsub};
+use crate::entities;
+use crate::handlers::pubsub;
 
 const PUBSUB: Section = section("Publish-Subscribe", Area::PubSub);
 

@@ -1,9 +1,11 @@
 //! The routes of per-account quotas, which Openfire's API does not have.
 
+use hearth_base::scopes::Area;
+
 use super::endpoint::{get, handler, integer, section};
 use super::{Route, Section};
-use crate::base::scopes::Area;
-use crate::rest::{entities, quotas};
+use crate::entities;
+use crate::handlers::quotas;
 
 const QUOTAS: Section = section("Quotas", Area::Users);
 

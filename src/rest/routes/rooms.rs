@@ -1,16 +1,21 @@
 //! The routes of chat services, chat rooms and their archive.
 
+use hearth_base::scopes::Area;
+
 use super::endpoint::{Parameter, boolean, delete, get, handler, post, put, section, string};
 use super::{Route, Section};
-use crate::base::scopes::Area;
-use crate::rest::{affiliations, entities, invitations, messages, occupants, rooms, services};
+use crate::entities;
+use crate::handlers::{affiliations, invitations, messages, occupants, rooms, services};
 
 const SERVICES: Section = section("Chat service", Area::Rooms);
 const ROOMS: Section = section("Chat room", Area::Rooms);
 const ARCHIVE: Section = section("Message Archive", Area::Messages);
 const HISTORY: Section = section("Chat room", Area::Messages);
 
-const SERVICE: Parameter = string("servicename", "The chat service; the default is `conference`");
+const SERVICE: Parameter = string(
+    "servicename",
+    "The chat service; the default is `conference`",
+);
 const EXPAND: Parameter = boolean(
     "expandGroups",
     "Whether the members of affiliated groups are listed among the users",
@@ -146,11 +151,15 @@ pub static ROUTES: &[Route] = &[
     },
     Route {
         path: "/chatrooms/{roomName}/invite",
-        endpoints: &[post(ROOMS, "Invite several users or groups", handler!(invitations::many))
-            .success(200)
-            .takes::<entities::Invitations>()
-            .query(&[SERVICE])
-            .refusals(&[404])],
+        endpoints: &[post(
+            ROOMS,
+            "Invite several users or groups",
+            handler!(invitations::many),
+        )
+        .success(200)
+        .takes::<entities::Invitations>()
+        .query(&[SERVICE])
+        .refusals(&[404])],
     },
     Route {
         path: "/chatrooms/{roomName}/invite/{jid}",

@@ -1,17 +1,19 @@
 //! The routes of properties, probes, sessions, messages, the audit log and the cluster.
 
+use hearth_base::scopes::Area;
+use hearth_service::import::Done;
+use hearth_service::ldap::Summary;
+
 use super::endpoint::{
     Access, Endpoint, Handler, Parameter, boolean, delete, get, handler, integer, post, put,
     section, string,
 };
 use super::{Route, Section};
-use crate::actions::directory::Summary;
-use crate::actions::import::Done;
-use crate::base::scopes::Area;
-use crate::rest::{
-    audit, backup, bodies, changes, cluster, directory, entities, health, import, jobs, keys,
-    messages, nodes, openapi, properties, sessions, webhooks,
+use crate::handlers::{
+    api_keys, audit, backup, cluster, directory, feed, health, import, jobs, messages, nodes,
+    properties, sessions, webhooks,
 };
+use crate::{bodies, entities, openapi};
 
 const SYSTEM: Section = section("System", Area::Properties);
 const STATISTICS: Section = section("Statistics", Area::Sessions);
@@ -52,7 +54,10 @@ const OWN_KEY: Section = Section {
     area: None,
 };
 
-const NODE: Parameter = integer("node", "The id of the node; the default is the node that receives the request");
+const NODE: Parameter = integer(
+    "node",
+    "The id of the node; the default is the node that receives the request",
+);
 const CHECKSUM: Parameter = boolean(
     "checksum",
     "Whether each node computes a checksum of its state",
@@ -123,7 +128,10 @@ pub static ROUTES: &[Route] = &[
     },
     Route {
         path: "/system/liveness",
-        endpoints: &[probe("Check that the node is live", handler!(health::liveness))],
+        endpoints: &[probe(
+            "Check that the node is live",
+            handler!(health::liveness),
+        )],
     },
     Route {
         path: "/system/liveness/deadlock",
@@ -339,7 +347,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[get(
             CHANGES,
             "Read the change feed",
-            handler!(changes::read),
+            handler!(feed::read),
         )
         .gives_changes()
         .refusals(&[410])
@@ -527,10 +535,10 @@ pub static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/keys",
         endpoints: &[
-            get(KEYS, "List the API keys", handler!(keys::list))
+            get(KEYS, "List the API keys", handler!(api_keys::list))
                 .gives_json::<bodies::keys::ApiKeys>()
                 .by("name"),
-            post(KEYS, "Create an API key", handler!(keys::create))
+            post(KEYS, "Create an API key", handler!(api_keys::create))
                 .takes_json::<bodies::keys::ApiKeyRequest>()
                 .gives_json::<bodies::keys::ApiKeySecret>()
                 .refusals(&[409]),
@@ -541,7 +549,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[get(
             OWN_KEY,
             "Read the API key that authenticates this request",
-            handler!(keys::own),
+            handler!(api_keys::own),
         )
         .gives_json::<bodies::keys::ApiKey>()
         .refusals(&[404])],
@@ -549,17 +557,17 @@ pub static OWN_ROUTES: &[Route] = &[
     Route {
         path: "/keys/{name}",
         endpoints: &[
-            get(KEYS, "Read an API key", handler!(keys::get))
+            get(KEYS, "Read an API key", handler!(api_keys::get))
                 .gives_json::<bodies::keys::ApiKey>()
                 .refusals(&[404]),
             put(
                 KEYS,
                 "Update the permissions of an API key",
-                handler!(keys::update),
+                handler!(api_keys::update),
             )
             .takes_json::<bodies::keys::ApiKeyRequest>()
             .refusals(&[404, 412, 428]),
-            delete(KEYS, "Delete an API key", handler!(keys::delete)).refusals(&[404]),
+            delete(KEYS, "Delete an API key", handler!(api_keys::delete)).refusals(&[404]),
         ],
     },
     Route {
@@ -567,7 +575,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[post(
             KEYS,
             "Rotate the secret of an API key",
-            handler!(keys::rotate),
+            handler!(api_keys::rotate),
         )
         .success(200)
         .takes_json::<bodies::keys::SecretRotation>()

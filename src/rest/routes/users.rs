@@ -1,12 +1,14 @@
 //! The routes of users, their rosters, vCards, lockouts and groups.
 
+use hearth_base::scopes::Area;
+
 use super::endpoint::{boolean, delete, get, handler, integer, post, put, section, string};
 use super::{Route, Section};
-use crate::base::scopes::Area;
-use crate::rest::{
-    bodies, devices, entities, files, groups, lockouts, people, privacy, pubsub, rights, rosters,
-    shared_groups, staff, users, vcards,
+use crate::handlers::{
+    csv_import, devices, files, groups, lockouts, permissions, privacy, pubsub, rosters,
+    shared_groups, user_search, users, vcards,
 };
+use crate::{bodies, entities};
 
 const USERS: Section = section("Users", Area::Users);
 const GROUPS: Section = section("User Group", Area::Groups);
@@ -188,7 +190,7 @@ pub static OWN_ROUTES: &[Route] = &[
             get(
                 USERS,
                 "List users with their lockout status",
-                handler!(people::list),
+                handler!(user_search::list),
             )
             .gives::<entities::People>()
             .by("username")
@@ -207,7 +209,7 @@ pub static OWN_ROUTES: &[Route] = &[
             post(
                 USERS,
                 "Import users from a CSV file",
-                handler!(staff::take),
+                handler!(csv_import::take),
             )
             .success(200)
             .takes_table()
@@ -227,7 +229,7 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[get(
             USERS,
             "Read a user, and whether they are locked out",
-            handler!(people::get),
+            handler!(user_search::get),
         )
         .gives::<entities::Person>()
         .refusals(&[404])],
@@ -238,14 +240,14 @@ pub static OWN_ROUTES: &[Route] = &[
             put(
                 RIGHTS,
                 "Make a user an administrator, or a delegated administrator with scopes",
-                handler!(rights::give),
+                handler!(permissions::give),
             )
-            .takes_json::<bodies::rights::RightsRequest>()
+            .takes_json::<bodies::permissions::RightsRequest>()
             .refusals(&[404, 409]),
             delete(
                 RIGHTS,
                 "Revoke a user's administrative permissions",
-                handler!(rights::take),
+                handler!(permissions::take),
             )
             .refusals(&[404]),
         ],
@@ -255,9 +257,9 @@ pub static OWN_ROUTES: &[Route] = &[
         endpoints: &[get(
             RIGHTS,
             "List administrators and delegated administrators with their permissions",
-            handler!(rights::list),
+            handler!(permissions::list),
         )
-        .gives_json::<bodies::rights::RightsList>()
+        .gives_json::<bodies::permissions::RightsList>()
         .by_non_unique("username")],
     },
     Route {

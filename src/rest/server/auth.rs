@@ -6,14 +6,14 @@ use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hearth_base::telemetry::LogRateLimit;
+use hearth_http::LocalUser;
+use hearth_service::properties::API_AUTH;
+pub use hearth_service::properties::AuthKinds as Kinds;
+use hearth_service::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
+use hearth_state::State;
 
-use crate::actions::properties::API_AUTH;
-pub use crate::actions::properties::AuthKinds as Kinds;
-use crate::actions::{Caller, NamedKey, Operator, SECRET_HOLDER, Service};
-use crate::http::LocalUser;
-use crate::rest::request::error::{ApiError, Result};
-use crate::state::State;
-use crate::telemetry::LogRateLimit;
+use crate::request::error::{ApiError, Result};
 
 /// The name of the API in the audit log.
 pub const VIA: &str = "REST API";
@@ -64,7 +64,10 @@ pub fn kinds(state: &State) -> Kinds {
         && let Some(left_out) = LIMIT.due()
     {
         let key = API_AUTH.key;
-        tracing::error!(left_out, "rejecting all API requests: {key} must be basic or secret");
+        tracing::error!(
+            left_out,
+            "rejecting all API requests: {key} must be basic or secret"
+        );
     }
     kinds
 }

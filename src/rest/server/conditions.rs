@@ -13,13 +13,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::{Bytes, BytesMut};
 use futures_util::StreamExt;
 use futures_util::stream;
+use hearth_service::{Condition, ServiceError};
+use hearth_state::{Precondition, Refusal, Tag, Tags};
 use sha2::{Digest, Sha256};
 
 use super::item::Resource;
-use crate::actions::{Condition, ServiceError};
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::{Answer, Call};
-use crate::state::{Precondition, Refusal, Tag, Tags};
+use crate::request::error::{ApiError, Result};
+use crate::request::{Answer, Call};
 
 /// The maximum number of tags in one header.
 const TAGS_MAX: usize = 100;

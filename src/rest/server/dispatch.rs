@@ -10,20 +10,20 @@ use std::sync::Arc;
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use bytes::Bytes;
+use hearth_base::jid::Domain;
+use hearth_base::telemetry::metrics::Bound;
+use hearth_base::userref::{PathUser, path_user};
+use hearth_service::{Caller, Key, Service, ServiceError};
+use hearth_state::{Refusal, RequestId};
 
 use super::conditions::{Conditions, Tagged};
 use super::item::Resource;
-use super::{dry_run, pages, permission};
-use crate::actions::{Caller, Key, Service, ServiceError};
-use crate::base::jid::Domain;
-use crate::base::userref::{PathUser, path_user};
-use crate::rest::entities::Format;
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::path::{Query, segments};
-use crate::rest::request::{Answer, Call, Deadline, Headers, Live};
-use crate::rest::routes::{Access, Base, Endpoint, Gives, Route, Takes, find, is_below_public};
-use crate::state::{Refusal, RequestId};
-use crate::telemetry::metrics::Bound;
+use super::{dry_run, pagination, permission};
+use crate::entities::Format;
+use crate::request::error::{ApiError, Result};
+use crate::request::path::{Query, segments};
+use crate::request::{Answer, Call, Deadline, Headers, Live};
+use crate::routes::{Access, Base, Endpoint, Gives, Route, Takes, find, is_below_public};
 
 /// A request, independent of how it arrived. The provided methods stand for optional HTTP headers.
 pub(super) trait Request {
@@ -155,7 +155,7 @@ pub(super) async fn dispatch<R: Request>(
         });
     }
     let local_reads = query.get("consistency") == Some("local") || request.wants_local_reads();
-    let has_pages = pages::are_asked(endpoint, &query);
+    let has_pages = pagination::are_asked(endpoint, &query);
     let deadline = deadline.unwrap_or_else(|| Deadline::new(limits.request_timeout()));
     let shown = Rc::new(Cell::new(None));
     let call = Call {
@@ -241,7 +241,7 @@ async fn handle(
 ) -> Result<Tagged> {
     let Some(conditions) = conditions else {
         let answer = match endpoint.is_read() {
-            true => pages::read(endpoint, call).await,
+            true => pagination::read(endpoint, call).await,
             false => (endpoint.handler)(call).await,
         };
         return Ok((answer?, None));
@@ -250,7 +250,7 @@ async fn handle(
     if endpoint.method == Method::GET {
         let version = conditions.version(&mut call, resource).await?;
         return conditions
-            .tag(version, pages::read(endpoint, call).await?)
+            .tag(version, pagination::read(endpoint, call).await?)
             .await;
     }
     conditions.guard(&mut call, resource)?;

@@ -7,12 +7,12 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
+use hearth_http::HttpService;
 
 use super::request_metrics;
 use super::respond::{Heads, refuse};
-use crate::http::HttpService;
-use crate::rest::openapi::{DOCS, File, file};
-use crate::rest::request::error::ApiError;
+use crate::openapi::{DOCS, File, file};
+use crate::request::error::ApiError;
 
 /// Whether the page is served.
 pub struct Docs(pub bool);

@@ -4,11 +4,12 @@
 //! handler's commands are applied to a copy of the state: the response is that of a real request,
 //! but nothing changes.
 
-use crate::actions::{Caller, Service};
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::path::Query;
-use crate::rest::routes::{DRY_RUN, Endpoint};
-use crate::state::properties::boolean;
+use hearth_service::{Caller, Service};
+use hearth_state::properties::boolean;
+
+use crate::request::error::{ApiError, Result};
+use crate::request::path::Query;
+use crate::routes::{DRY_RUN, Endpoint};
 
 /// Returns the caller, switched to dry-run mode if the query requests it.
 ///

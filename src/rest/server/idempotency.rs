@@ -2,11 +2,11 @@
 
 use actix_web::HttpRequest;
 use actix_web::http::Method;
+use hearth_service::Key;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::actions::Key;
-use crate::rest::request::error::{ApiError, Result};
+use crate::request::error::{ApiError, Result};
 
 const HEADER: &str = "idempotency-key";
 /// Maximum key length, in bytes.

@@ -1,10 +1,11 @@
 //! Maps a request path to the item whose version is its `ETag`.
 
-use crate::base::jid::Localpart;
-use crate::rest::request::Call;
-use crate::rest::rooms::named;
-use crate::rest::routes::Route;
-use crate::state::Item;
+use hearth_base::jid::Localpart;
+use hearth_state::Item;
+
+use crate::handlers::rooms::named;
+use crate::request::Call;
+use crate::routes::Route;
 
 /// The resource that a path addresses, for conditional requests.
 pub enum Resource {

@@ -3,18 +3,18 @@
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Payload;
 use bytes::Bytes;
+use hearth_service::Caller;
 use serde_json::Value;
 
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
 use super::dry_run;
-use crate::actions::Caller;
-use crate::rest::bodies::jobs::JobLineFields;
-use crate::rest::entities::Format;
-use crate::rest::request::Call;
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::path::Query;
-use crate::rest::routes::{Base, Endpoint, Gives, Takes};
+use crate::bodies::jobs::JobLineFields;
+use crate::entities::Format;
+use crate::request::Call;
+use crate::request::error::{ApiError, Result};
+use crate::request::path::Query;
+use crate::routes::{Base, Endpoint, Gives, Takes};
 
 pub struct JobLine {
     method: Method,
@@ -98,7 +98,10 @@ impl Request for &JobLine {
             (Takes::Nothing, _) | (_, Value::Null) => None,
             (Takes::Vcard, Value::String(_)) => Some(Format::Xml),
             (Takes::Vcard, _) => {
-                return Err(ApiError::illegal("A vCard must be a string containing XML", &self.path));
+                return Err(ApiError::illegal(
+                    "A vCard must be a string containing XML",
+                    &self.path,
+                ));
             }
             _ => Some(Format::Json),
         };

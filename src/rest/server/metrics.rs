@@ -10,14 +10,14 @@ use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::{self, Payload};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
+use hearth_base::telemetry::metrics::{CONTENT_TYPE, Page};
+use hearth_http::{Connections, HttpService, Settings};
+use hearth_service::Service;
 
 use super::auth::{allows_address, client_address};
 use super::request_metrics;
 use super::respond::{Heads, refuse};
-use crate::actions::Service;
-use crate::http::{self, Connections, HttpService, Settings};
-use crate::rest::request::error::ApiError;
-use crate::telemetry::metrics::{CONTENT_TYPE, Page};
+use crate::request::error::ApiError;
 
 const PATH: &str = "/metrics";
 /// Connection limit of the dedicated port.
@@ -49,7 +49,7 @@ impl Metrics {
     ///
     /// # Errors
     /// The address cannot be bound.
-    pub fn listen(mut self) -> io::Result<Option<http::Server>> {
+    pub fn listen(mut self) -> io::Result<Option<hearth_http::Server>> {
         let config = &self.service.config().metrics;
         let Some(address) = config.listen.filter(|_| config.enabled) else {
             return Ok(None);
@@ -65,7 +65,7 @@ impl Metrics {
             .and_then(|listener| {
                 let address = listener.local_addr()?;
                 let services: Vec<Arc<dyn HttpService>> = vec![Arc::new(self)];
-                let server = http::Server::start("metrics", listener, services, settings)?;
+                let server = hearth_http::Server::start("metrics", listener, services, settings)?;
                 Ok((address, server))
             })
             .map_err(|error| {

@@ -9,7 +9,7 @@ mod idempotency;
 pub mod item;
 pub mod job_line;
 mod metrics;
-mod pages;
+mod pagination;
 pub mod permission;
 mod pipeline;
 mod position;
@@ -22,13 +22,13 @@ use std::net::{SocketAddr, TcpListener};
 use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 
-use crate::actions::Service;
-use crate::http::{self, Connections, HttpService, Settings};
-use crate::rest::userservice::UserService;
-
 use docs::Docs;
+use hearth_http::{Connections, HttpService, Settings};
+use hearth_service::Service;
 use metrics::Metrics;
 use pipeline::Api;
+
+use crate::userservice::UserService;
 
 /// The maximum number of connections on the Unix socket.
 const LOCAL_CONNECTIONS: usize = 64;
@@ -36,11 +36,11 @@ const LOCAL_CONNECTIONS: usize = 64;
 /// The running API.
 pub struct Server {
     address: SocketAddr,
-    api: http::Server,
+    api: hearth_http::Server,
     /// The API on the Unix socket, for local users who need no password.
-    local: Option<http::Server>,
+    local: Option<hearth_http::Server>,
     /// The metrics server, if metrics have their own port.
-    metrics: Option<http::Server>,
+    metrics: Option<hearth_http::Server>,
 }
 
 impl Server {
@@ -78,11 +78,11 @@ impl Server {
             ..settings.clone()
         };
         let local = socket
-            .map(|socket| http::Server::start("local", socket, vec![api], local))
+            .map(|socket| hearth_http::Server::start("local", socket, vec![api], local))
             .transpose()?;
         let address = listener.local_addr()?;
         let services = others.into_iter().chain(own).collect();
-        let api = http::Server::start("rest", listener, services, settings)?;
+        let api = hearth_http::Server::start("rest", listener, services, settings)?;
         Ok(Self {
             address,
             api,

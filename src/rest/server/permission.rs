@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use actix_web::http::StatusCode;
+use hearth_base::scopes::Scope;
+use hearth_service::jobs::is_seen;
+use hearth_service::{Caller, Service};
+use hearth_state::permissions::Rate;
 
-use crate::actions::jobs::is_seen;
-use crate::actions::{Caller, Service};
-use crate::base::scopes::Scope;
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::routes::Route;
-use crate::state::rights::Rate;
+use crate::request::error::{ApiError, Result};
+use crate::routes::Route;
 
 /// # Errors
 /// 403 if the caller lacks the scope.
@@ -65,7 +65,8 @@ pub fn limited(Rate { requests, seconds }: Rate, wait: Duration, path: &str) -> 
     let policy = format!(r#""key";q={requests};w={seconds}"#);
     let left = format!(r#""key";r=0;t={wait}"#);
     ApiError {
-        message: format!("The API key is limited to {requests} requests in {seconds} seconds").into(),
+        message: format!("The API key is limited to {requests} requests in {seconds} seconds")
+            .into(),
         headers: [("ratelimit-policy", policy), ("ratelimit", left)].into(),
         ..ApiError::plain(StatusCode::TOO_MANY_REQUESTS, path).retry_after(wait)
     }

@@ -10,20 +10,20 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
+use hearth_http::HttpService;
+use hearth_http::reading::{self, BodyError};
+use hearth_service::{Caller, Key, Service};
 
 use super::auth::{self, Identity, allows_address, authenticate, client_address};
 use super::conditions::Conditions;
 use super::dispatch::{Request, Target, dispatch, too_large};
 use super::respond::{Heads, refuse, respond, with_headers};
 use super::{idempotency, position, request_metrics};
-use crate::actions::{Caller, Key, Service};
-use crate::http::HttpService;
-use crate::http::reading::{self, BodyError};
-use crate::rest::entities::Format;
-use crate::rest::request::Live;
-use crate::rest::request::error::{ApiError, Result};
-use crate::rest::request::negotiation::{self, BadContentType};
-use crate::rest::routes::{Access, Endpoint, Gives, Takes};
+use crate::entities::Format;
+use crate::request::Live;
+use crate::request::error::{ApiError, Result};
+use crate::request::negotiation::{self, BadContentType};
+use crate::routes::{Access, Endpoint, Gives, Takes};
 
 /// With the value `local`, reads are served from this node's state, which may be stale.
 const CONSISTENCY: &str = "x-hearth-consistency";

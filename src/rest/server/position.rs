@@ -2,8 +2,7 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::header::{ACCESS_CONTROL_EXPOSE_HEADERS, HeaderName, HeaderValue};
-
-use crate::base::position::Position;
+use hearth_base::position::Position;
 
 const HEADER: HeaderName = HeaderName::from_static("hearth-position");
 

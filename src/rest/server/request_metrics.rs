@@ -8,10 +8,10 @@ use std::time::Instant;
 
 use actix_web::HttpResponse;
 use actix_web::http::Method;
+use hearth_base::telemetry::metrics::{Counter, Histogram, Page};
 
-use crate::rest::openapi;
-use crate::rest::routes::{Base, Route};
-use crate::telemetry::metrics::{Counter, Histogram, Page};
+use crate::openapi;
+use crate::routes::{Base, Route};
 
 /// The statuses that have their own label.
 const STATUSES: [u16; 22] = [
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn requests_are_counted_by_route_and_method() {
         let segments = ["users".to_owned(), "ann".to_owned()];
-        let (route, _) = crate::rest::routes::find(Base::Openfire, &segments).unwrap();
+        let (route, _) = crate::routes::find(Base::Openfire, &segments).unwrap();
         let found = |method| {
             let meter = of(Base::Openfire, Some(route), &method);
             (meter.endpoint.as_str(), meter.method)

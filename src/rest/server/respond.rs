@@ -7,13 +7,13 @@ use actix_web::http::header::{self, HeaderName};
 use actix_web::http::{ConnectionType, StatusCode, Version};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
 use futures_util::StreamExt;
+use hearth_service::backup::Download;
 
 use super::conditions::Tagged;
-use crate::actions::backup::Download;
-use crate::rest::entities::{ErrorBody, encode};
-use crate::rest::request::Answer;
-use crate::rest::request::error::ApiError;
-use crate::rest::request::negotiation::Accept;
+use crate::entities::{ErrorBody, encode};
+use crate::request::Answer;
+use crate::request::error::ApiError;
+use crate::request::negotiation::Accept;
 
 /// The last log index that a local read reflects.
 const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");

@@ -12,11 +12,11 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::{LocalBoxFuture, ready};
+use hearth_http::{Connections, HttpService, Server, Settings};
 
 use super::respond::{Heads, refuse, with_headers};
-use crate::http::{Connections, HttpService, Server, Settings};
-use crate::rest::request::error::ApiError;
-use crate::rest::routes::Base;
+use crate::request::error::ApiError;
+use crate::routes::Base;
 
 const CONNECTIONS: usize = 256;
 const REQUEST_TIME: Duration = Duration::from_secs(1);

@@ -17,19 +17,17 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::future::LocalBoxFuture;
-
-use super::server::auth::{allows_address, client_address};
-use super::server::request_metrics;
-use crate::actions::properties::USER_SERVICE_ENABLED;
-use crate::actions::{Caller, SECRET_HOLDER, Service};
-use crate::http::HttpService;
-use crate::http::reading::{self, BodyError};
-use crate::state::State;
-
+use hearth_http::HttpService;
+use hearth_http::reading::{self, BodyError};
+use hearth_service::properties::USER_SERVICE_ENABLED;
+use hearth_service::{Caller, SECRET_HOLDER, Service};
+use hearth_state::State;
+pub use operations::TYPES;
 use parameters::Parameters;
 use reply::{Code, Reply};
 
-pub use operations::TYPES;
+use super::server::auth::{allows_address, client_address};
+use super::server::request_metrics;
 
 /// The name of the service in the audit log.
 const VIA: &str = "User Service";

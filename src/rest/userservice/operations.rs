@@ -1,14 +1,15 @@
 //! The operations of the User Service, one for each `type`.
 
+use hearth_base::escape::legacy_username;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::secrets::Secret;
+use hearth_service::rosters::{Item, Unnamed};
+use hearth_service::users::Account;
+use hearth_service::{Caller, Service, ServiceError};
+use hearth_state::Refusal;
+
 use super::parameters::Parameters;
 use super::reply::{Code, Reply};
-use crate::actions::rosters::{Item, Unnamed};
-use crate::actions::users::Account;
-use crate::actions::{Caller, Service, ServiceError};
-use crate::base::escape::legacy_username;
-use crate::base::jid::{BareJid, Localpart};
-use crate::base::secrets::Secret;
-use crate::state::Refusal;
 
 /// The valid values of `type`.
 pub const TYPES: [&str; 10] = [

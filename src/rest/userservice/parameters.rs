@@ -1,8 +1,8 @@
 //! The parameters of a request, from its query and its form.
 
-use crate::rest::request::error::ApiError;
-use crate::rest::request::path::Query;
-use crate::rest::server::dry_run::is_asked;
+use crate::request::error::ApiError;
+use crate::request::path::Query;
+use crate::server::dry_run::is_asked;
 
 /// Holds secrets, so it has no `Debug`.
 pub struct Parameters {

@@ -2,11 +2,10 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
-
-use crate::actions::ServiceError;
-use crate::base::xml::{Place, escaped};
-use crate::state::Refusal;
-use crate::telemetry::LogRateLimit;
+use hearth_base::telemetry::LogRateLimit;
+use hearth_base::xml::{Place, escaped};
+use hearth_service::ServiceError;
+use hearth_state::Refusal;
 
 /// An error code; clients match on its text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

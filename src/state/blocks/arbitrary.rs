@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::state::rosters::Subscription;
-use crate::state::sessions;
+use crate::rosters::Subscription;
+use crate::sessions;
 
 fn name() -> impl Strategy<Value = Localpart> {
     prop::sample::select(vec!["ann", "bob", "cyd"])

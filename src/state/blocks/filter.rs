@@ -5,14 +5,15 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid};
+
 use super::Lists;
 use super::list::{Peer, StanzaKind};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::groups::{Groups, Ties};
-use crate::state::messages::Message;
-use crate::state::rosters::{Contact, Rosters, Subscription};
-use crate::state::sessions::Session;
-use crate::state::{Answer, Effect, Facts, Output, Question, State};
+use crate::groups::{Groups, Ties};
+use crate::messages::Message;
+use crate::rosters::{Contact, Rosters, Subscription};
+use crate::sessions::Session;
+use crate::{Answer, Effect, Facts, Output, Question, State};
 
 /// The default filter allows everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -105,7 +106,7 @@ impl State {
 }
 
 /// What else [`Facts::privacy_filter`] needs, once the owner is known to have these lists.
-pub(in crate::state) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Question> {
+pub(crate) fn follow_up(owner: &BareJid, peer: &BareJid, lists: &Lists) -> Vec<Question> {
     let mut questions = Vec::from_iter(owner.localpart().map(Question::SessionsOf));
     if lists.uses_roster() {
         questions.extend(roster_questions(owner, peer));
@@ -187,13 +188,13 @@ impl Filtering {
         })
     }
 
-    pub(in crate::state) fn add_contact(mut self: Box<Self>, rosters: &Rosters) -> Output {
+    pub(crate) fn add_contact(mut self: Box<Self>, rosters: &Rosters) -> Output {
         let owner = self.message.to.node().unwrap_or_default();
         self.contact = rosters.contact(owner, &self.message.from.bare).cloned();
         Output::with_effect(Effect::FilterNeedsGroups(self))
     }
 
-    pub(in crate::state) fn add_groups(mut self: Box<Self>, groups: &Groups) -> Output {
+    pub(crate) fn add_groups(mut self: Box<Self>, groups: &Groups) -> Output {
         let ties = groups.ties(&self.message.to.bare, &self.message.from.bare);
         self.filter.add_roster_item(self.contact.as_ref(), &ties);
         Output::with_effect(Effect::FilterReady(self))

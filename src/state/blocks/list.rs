@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
-use crate::base::jid::{BareJid, Jid};
-use crate::state::rosters::Subscription;
+use crate::rosters::Subscription;
 
 /// Bytes charged for each item in addition to its text.
 const ITEM_OVERHEAD: usize = 64;

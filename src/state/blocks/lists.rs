@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
 use super::list::{Item, List, Peer};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::Refusal;
-use crate::state::sessions::Session;
+use crate::Refusal;
+use crate::sessions::Session;
 
 /// The maximum number of lists of one account.
 const LISTS_MAX: usize = 32;

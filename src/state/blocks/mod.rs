@@ -3,7 +3,7 @@
 //! An account has named [`Lists`], one of which can be its default. The blocklist is a view of the
 //! default list. The name of a session's active list is part of the session, so it moves with it.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod filter;
 mod list;
@@ -15,23 +15,22 @@ mod tests;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+pub(super) use filter::follow_up;
+pub use filter::{Filter, Filtering};
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Jid, Localpart};
 use imbl::{OrdMap, OrdSet};
+pub use list::{Item, List, Peer, StanzaKind};
+pub use lists::{ITEMS_MAX, Lists};
+pub use request::{Change, Request};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::messages::Message;
-use super::multimap::MultiMap;
+use super::util::multimap::MultiMap;
 use super::{
     Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal,
 };
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Jid, Localpart};
-
-pub(super) use filter::follow_up;
-pub use filter::{Filter, Filtering};
-pub use list::{Item, List, Peer, StanzaKind};
-pub use lists::{ITEMS_MAX, Lists};
-pub use request::{Change, Request};
 
 /// The first store format that holds more than a blocklist.
 pub const FORMAT: u8 = 3;

@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::{Blocks, List};
-use crate::base::jid::{Jid, Localpart};
-use crate::state::sessions::Session;
-use crate::state::{Context, Effect, Event, Facts, Output, Question, Refusal};
+use crate::sessions::Session;
+use crate::{Context, Effect, Event, Facts, Output, Question, Refusal};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Request {

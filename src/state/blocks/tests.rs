@@ -4,8 +4,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::state::tests::{World, name};
-use crate::state::users;
+use crate::testing::{World, name};
+use crate::users;
 
 fn jids(texts: &[&str]) -> Vec<Jid> {
     texts.iter().map(|text| Jid::parse(text).unwrap()).collect()
@@ -180,7 +180,7 @@ proptest! {
         }
         world.rename("bob", "abe");
         let mut restored = Blocks::default();
-        for record in crate::base::formats::within(2, || Vec::from_iter(world.state.blocks.records())) {
+        for record in hearth_base::formats::within(2, || Vec::from_iter(world.state.blocks.records())) {
             restored.restore(&record).unwrap();
         }
         prop_assert_eq!(restored.by_owner, world.state.blocks.by_owner);

@@ -3,8 +3,8 @@
 use super::Cost;
 use super::estimate::{ENVELOPE, text_len};
 use super::messages::from_server;
-use crate::state::affiliations::Affiliate;
-use crate::state::{Answer, Collection, Question, State, blocks, groups, rosters, users};
+use crate::affiliations::Affiliate;
+use crate::{Answer, Collection, Question, State, blocks, groups, rosters, users};
 
 /// Adding one member to a group or removing one, in microseconds.
 const PER_MEMBER: usize = 2;

@@ -3,11 +3,11 @@
 //! The matches here and in the sibling modules have no wildcard, so a new command does not compile
 //! until it has an estimate.
 
+use hearth_base::xml::{Place, escaped_len};
 use serde::Serialize;
 
 use super::{Cost, accounts, messages, pubsub, rooms};
-use crate::base::xml::{Place, escaped_len};
-use crate::state::{Command, Proposal, State, private, properties, sessions, vcards};
+use crate::{Command, Proposal, State, private, properties, sessions, vcards};
 
 /// The addresses and markup that the server puts around a text, for names of ordinary length.
 pub(super) const ENVELOPE: usize = 400;

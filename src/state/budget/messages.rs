@@ -1,11 +1,12 @@
 //! Cost estimates for messages: each is stored once, and sent to every client that gets it or a
 //! carbon copy.
 
+use hearth_base::jid::{BareJid, Jid};
+
 use super::estimate::{ENVELOPE, encoded_len};
 use super::{Budget, Cost, OverBudget};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::State;
-use crate::state::messages::{Command, NewMessage, Retraction, RoomText};
+use crate::State;
+use crate::messages::{Command, NewMessage, Retraction, RoomText};
 
 /// Routing and archiving a message, in microseconds.
 const ROUTING: usize = 12;

@@ -5,12 +5,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
+
 use super::Cost;
 use super::estimate::{ENVELOPE, encoded_len, text_len};
 use super::messages::from_server;
-use crate::base::jid::Localpart;
-use crate::state::State;
-use crate::state::pubsub::{Address, Command, Host, Node, Revision};
+use crate::State;
+use crate::pubsub::{Address, Command, Host, Node, Revision};
 
 /// The maximum number of owners that a subscription request is sent to.
 const OWNERS_ASKED: usize = 100;

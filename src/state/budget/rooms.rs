@@ -3,15 +3,16 @@
 
 use std::collections::BTreeMap;
 
+use hearth_base::jid::{BareJid, Resource};
+
 use super::Cost;
 use super::estimate::{ENVELOPE, text_len};
 use super::messages::{from_server, sessions_of};
 use super::pubsub;
-use crate::base::jid::{BareJid, Resource};
-use crate::state::State;
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::pubsub::Host;
-use crate::state::rooms::{
+use crate::State;
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::pubsub::Host;
+use crate::rooms::{
     Address, Change, Command, Definition, Grant, NewRank, OUTSIDERS_TOLD, PRESENCE_MAX, Role, Room,
     Settings, UserOrGroup,
 };

@@ -10,16 +10,15 @@ mod tracked_map;
 
 use std::ops::Range;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
 use serde::{Deserialize, Serialize};
+pub use touch::{Deed, Differing, Kind, Touch, differing, merged, touches};
+pub use tracked_map::{Before, TrackedMap};
 
 use super::encoding::{self, DecodeError};
 use super::{Collection, Context, Effect, Facts, Ledger, LedgerPut, Output, Records, Refusal};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-
-pub use rosters::{AffectedRosters, NAMED_ROSTERS_MAX};
-pub use touch::{Deed, Differing, Kind, Touch, differing, merged, touches};
-pub use tracked_map::{Before, TrackedMap};
 
 /// The first format that has a feed.
 pub const FORMAT: u8 = 2;
@@ -175,7 +174,7 @@ impl Collection for Changes {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary {
     use proptest::prelude::*;
 

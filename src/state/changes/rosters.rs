@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use hearth_base::jid::Localpart;
+
 use super::{Deed, Kind, Touch};
-use crate::base::jid::Localpart;
-use crate::state::{Effect, Output};
+use crate::{Effect, Output};
 
 /// The maximum number of rosters that get individual events.
 pub const NAMED_ROSTERS_MAX: usize = 256;

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hearth_base::formats;
+use hearth_base::jid::Domain;
 use proptest::prelude::*;
 
 use super::{Deed, Entry, Kind, Touch};
-use crate::base::formats;
-use crate::base::jid::Domain;
-use crate::state::tests::{World, arbitrary, empty, name, writing};
-use crate::state::{Applied, Item, Ledger, LogEntry, State, groups, users};
+use crate::testing::{World, arbitrary, empty, name, writing};
+use crate::{Applied, Item, Ledger, LogEntry, State, groups, users};
 
 type Items = BTreeMap<(Kind, String), Vec<u8>>;
 
@@ -137,7 +137,7 @@ proptest! {
 fn a_deleted_user_leaves_groups_and_the_feed_says_so() {
     let mut world = World::with_users(&["ann", "bob"]);
     let join = groups::Command::Join {
-        jid: crate::base::jid::BareJid::parse("ann@example.org").unwrap(),
+        jid: hearth_base::jid::BareJid::parse("ann@example.org").unwrap(),
         groups: vec!["Crew".into()],
     };
     world.apply(join);
@@ -177,7 +177,7 @@ fn a_log_entry_that_touches_much_has_several_entries() {
             username: name,
             name: None,
             email: None,
-            verifier: crate::base::secrets::Verifier::nobody(4096),
+            verifier: hearth_base::secrets::Verifier::nobody(4096),
             properties: Vec::new(),
         }
     };

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use hearth_base::formats::Since;
+use hearth_base::scopes::{Area, Scope};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 use serde::{Deserialize, Serialize};
-
-use crate::base::formats::Since;
-use crate::base::scopes::{Area, Scope};
 
 /// The type of a changed item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{DEVICES_MAX, Device, Devices, Token};
-use crate::base::jid::Localpart;
-use crate::state::Context;
+use crate::Context;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceLogin {

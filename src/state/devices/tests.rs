@@ -1,9 +1,10 @@
 #![allow(clippy::unwrap_used)]
 
+use hearth_base::secrets::Verifier;
+
 use super::*;
-use crate::base::secrets::Verifier;
-use crate::state::tests::{World, name};
-use crate::state::{lockouts, users};
+use crate::testing::{World, name};
+use crate::{lockouts, users};
 
 const PHONE: Uuid = Uuid::from_u128(7);
 

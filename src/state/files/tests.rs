@@ -1,8 +1,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::state::tests::{World, name};
-use crate::state::{lockouts, users};
+use crate::testing::{World, name};
+use crate::{lockouts, users};
 
 const LIMITS: Limits = Limits {
     total: 100,

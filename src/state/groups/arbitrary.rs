@@ -1,11 +1,11 @@
 //! Random commands. They use few names, so that they affect the same groups.
 
+use hearth_base::jid::BareJid;
 use proptest::collection::{btree_set, vec};
 use proptest::option;
 use proptest::prelude::*;
 
 use super::{Command, Definition, GroupRename, Renewed, Sharing};
-use crate::base::jid::BareJid;
 
 fn name() -> impl Strategy<Value = String> {
     prop::sample::select(vec!["Crew", "Drivers", "Night Shift"]).prop_map(String::from)

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
 use imbl::OrdMap;
 
 use super::index::Moved;
 use super::{Definition, Group, Groups, PEOPLE_MAX, Regrouping, Role};
-use crate::base::jid::BareJid;
-use crate::state::difference::difference;
-use crate::state::{Effect, Event, Output, Refusal};
+use crate::diff::difference;
+use crate::{Effect, Event, Output, Refusal};
 
 type People = OrdMap<BareJid, Role>;
 

@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::BareJid;
 use serde::{Deserialize, Serialize};
 
 use super::{Group, Groups, PEOPLE_MAX, Regrouping, Role};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::BareJid;
-use crate::state::users::EntryId;
-use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
+use crate::users::EntryId;
+use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
 /// The directory entry that a group is synced from.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

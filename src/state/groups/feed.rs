@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::ordmap::DiffItem;
 
 use super::{Group, Groups};
-use crate::base::jid::{BareJid, Domain, Localpart};
-use crate::state::changes::AffectedRosters;
-use crate::state::{Effect, Output};
+use crate::changes::AffectedRosters;
+use crate::{Effect, Output};
 
 /// The maximum number of groups and members that one search visits. Beyond that, all rosters count
 /// as affected.

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
 use imbl::OrdSet;
 use imbl::ordmap::DiffItem;
 
 use super::Group;
-use crate::base::jid::BareJid;
-use crate::state::multimap::MultiMap;
+use crate::util::multimap::MultiMap;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Index {

@@ -3,13 +3,13 @@
 //! Room affiliations can be granted to a whole group. The users of a shared group appear in each
 //! other's rosters, and in other rosters if the group's [`Sharing`] says so.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod change;
-mod crowd;
 mod directory;
 mod feed;
 mod index;
+mod member_union;
 mod regrouping;
 mod sharing;
 #[cfg(test)]
@@ -18,22 +18,21 @@ mod tests;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use imbl::OrdMap;
-use serde::{Deserialize, Serialize};
-
-use super::beginning::beginning;
-use super::changes::{Kind, Touch, TrackedMap, touches};
-use super::difference::Values;
-use super::encoding::{self, DecodeError};
-use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
-use crate::base::formats::Since;
-use crate::base::jid::BareJid;
-
-pub use crowd::Crowd;
 pub use directory::{Entry, GroupRename, Renewed};
+use hearth_base::formats::Since;
+use hearth_base::jid::BareJid;
+use imbl::OrdMap;
 use index::Index;
+pub use member_union::Crowd;
 pub use regrouping::{Difference, Reach, Regrouping};
+use serde::{Deserialize, Serialize};
 pub use sharing::{Sharing, Ties, Viewer};
+
+use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::diff::Values;
+use super::encoding::{self, DecodeError};
+use super::util::prefix_scan::beginning;
+use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
 
 /// The maximum number of users or groups listed in one audit log value.
 const SHOWN_MAX: usize = 20;

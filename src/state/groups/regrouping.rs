@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
+
 use super::{Crowd, Group, Groups, Viewer};
-use crate::base::jid::BareJid;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Regrouping {
@@ -111,10 +112,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::state::Event;
-    use crate::state::groups::arbitrary;
-    use crate::state::groups::sharing::tests::{people, viewer};
-    use crate::state::tests::World;
+    use crate::Event;
+    use crate::groups::arbitrary;
+    use crate::groups::sharing::tests::{people, viewer};
+    use crate::testing::World;
 
     /// Whether `user` is notified about `other`, who may also be in the roster for other reasons.
     fn is_told(regrouping: &Regrouping, user: &BareJid, other: &BareJid) -> bool {
@@ -161,7 +162,7 @@ mod tests {
 
     #[test]
     fn whoever_joins_a_large_group_is_news_to_it_and_nobody_else_is() {
-        use crate::state::groups::{Command, Definition};
+        use crate::groups::{Command, Definition};
         let mut world = World::default();
         let everybody = people();
         let definition = Definition {

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Group, Groups, SHOWN_MAX};
-use crate::base::jid::BareJid;
 
 /// Who sees the members of a shared group besides the members themselves, and the group's name in
 /// rosters.
@@ -158,9 +158,9 @@ pub(super) mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::state::groups::arbitrary;
-    use crate::state::tests::World;
-    use crate::state::{Collection, groups};
+    use crate::groups::arbitrary;
+    use crate::testing::World;
+    use crate::{Collection, groups};
 
     const PEOPLE: [&str; 4] = [
         "ann@example.org",

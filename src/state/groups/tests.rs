@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::type_complexity)]
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats;
+use hearth_base::jid::{Domain, Localpart};
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::formats;
-use crate::base::jid::{Domain, Localpart};
 
 fn cx() -> Context {
     Context {
@@ -17,7 +17,7 @@ fn cx() -> Context {
 }
 
 fn jid(text: &str) -> BareJid {
-    crate::base::userref::user_reference(text, &cx().domain).unwrap()
+    hearth_base::userref::user_reference(text, &cx().domain).unwrap()
 }
 
 fn jids(names: &[&str]) -> Option<Vec<BareJid>> {

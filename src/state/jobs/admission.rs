@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::{Job, Jobs};
-use crate::state::{Authority, Refusal};
+use crate::{Authority, Refusal};
 
 /// The limit on active jobs of one API key or delegated administrator, and of all administrators
 /// together. Before format 3, it applied to all callers together.

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::{Failure, Job, Line, Piece, Request};
-use crate::state::{Authority, Outcome, Refusal, encoding};
+use crate::{Authority, Outcome, Refusal, encoding};
 
 /// The results of a batch.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats;
 use imbl::OrdMap;
 use serde::Serialize;
 
-use crate::base::formats;
-use crate::state::encoding;
+use crate::encoding;
 
 #[derive(Clone, Debug)]
 pub struct ByLine<T> {

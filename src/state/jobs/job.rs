@@ -1,11 +1,11 @@
 //! A job, its lines and their failures.
 
+use hearth_base::clock::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::Beginning;
-use crate::base::clock::Timestamp;
-use crate::state::audit::NewEntry;
-use crate::state::{Authority, Command, Effect, Precondition, Refusal};
+use crate::audit::NewEntry;
+use crate::{Authority, Command, Effect, Precondition, Refusal};
 
 /// One command of a job, with the audit entry and precondition that its own proposal would have.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

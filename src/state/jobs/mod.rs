@@ -13,17 +13,16 @@ mod tests;
 
 use std::sync::Arc;
 
+pub use batch::{Batch, Progress};
+use by_line::ByLine;
 use bytes::Bytes;
+use hearth_base::formats::Since;
 use imbl::OrdMap;
+pub use job::{ExpectedError, Failure, Flaw, Job, Line, Phase, Request};
 use serde::{Deserialize, Serialize};
 
 use super::encoding::{self, DecodeError};
 use super::{Authority, Collection, Context, Effect, Facts, Output, Records, Refusal, Reply};
-use crate::base::formats::Since;
-
-pub use batch::{Batch, Progress};
-use by_line::ByLine;
-pub use job::{ExpectedError, Failure, Flaw, Job, Line, Phase, Request};
 
 /// The maximum number of lines in a job.
 const LINES_MAX: u64 = 1_000_000;

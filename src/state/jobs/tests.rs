@@ -1,10 +1,11 @@
 #![allow(clippy::unwrap_used)]
 
+use hearth_base::formats;
+
 use super::*;
-use crate::base::formats;
-use crate::state::keys::Command as Key;
-use crate::state::rights::Rights;
-use crate::state::tests::{World, arbitrary};
+use crate::keys::Command as Key;
+use crate::permissions::Rights;
+use crate::testing::{World, arbitrary};
 
 /// Lines that create these users, in chunks of two.
 fn pieces(names: &[&str]) -> Vec<Piece> {
@@ -65,8 +66,8 @@ fn each_line_is_carried_out_once_however_often_somebody_says_go_on() {
         told(world, job)
     };
     assert_eq!(went_on(&mut world), (Phase::Runs, 2, 0));
-    let copied = |state: &crate::state::State| {
-        let mut copy = crate::state::State::default();
+    let copied = |state: &crate::State| {
+        let mut copy = crate::State::default();
         for (collection, record) in state.records() {
             copy.restore(collection, &record).unwrap();
         }
@@ -102,7 +103,7 @@ fn a_job_stops_when_its_key_is_gone() {
             scopes: ["users:write".parse().unwrap()].into(),
             ..Rights::default()
         },
-        secret: crate::state::keys::Digest::of("secret"),
+        secret: crate::keys::Digest::of("secret"),
     };
     world.apply(create).outcome.unwrap();
     let authority = Authority::Key("portal".into());

@@ -1,11 +1,12 @@
 use std::net::Ipv4Addr;
 
+use hearth_base::secrets::Verifier;
+
 use super::*;
-use crate::base::secrets::Verifier;
-use crate::state::properties::{self, ADMINS};
-use crate::state::rights::Rights;
-use crate::state::tests::{World, name};
-use crate::state::{lockouts, users};
+use crate::permissions::Rights;
+use crate::properties::{self, ADMINS};
+use crate::testing::{World, name};
+use crate::{lockouts, users};
 
 fn begin(world: &mut World, token: u8, username: &str) -> Result<(), Refusal> {
     let begin = Command::Begin {

@@ -5,8 +5,8 @@ use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::state::rooms::arbitrary::address;
-use crate::state::sessions::arbitrary::jid;
+use crate::rooms::arbitrary::address;
+use crate::sessions::arbitrary::jid;
 
 impl Messages {
     /// An archive from the time when clients identified messages by their numbers.

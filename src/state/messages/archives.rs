@@ -3,12 +3,12 @@
 //! The on-disk index identifies each user's archive by a number. An archive therefore survives a
 //! rename, and a new account does not see the messages of a deleted account with the same name.
 
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use sha2::{Digest, Sha256};
 
 use super::Message;
-use crate::base::jid::{BareJid, Domain, Localpart};
-use crate::state::Mark;
+use crate::Mark;
 
 /// The second half of the index key for the messages that a user authored. No contact has this
 /// hash, and the key for all of a user's messages has zeros there.

@@ -5,10 +5,9 @@
 
 use std::ops::Range;
 
+use hearth_base::clock::Timestamp;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
-
-use crate::base::clock::Timestamp;
 
 /// How often backfilled times can go back. Beyond that, messages get the latest time so far.
 const RUNS_MAX: usize = 256;

@@ -4,10 +4,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
+
 use super::{Message, Messages, Sent, WAITING_MAX};
-use crate::base::jid::Localpart;
-use crate::state::sessions::{Departure, Session, copied, permitted, recipients};
-use crate::state::{Context, Effect, Event, Facts, Output, Refusal};
+use crate::sessions::{Departure, Session, copied, permitted, recipients};
+use crate::{Context, Effect, Event, Facts, Output, Refusal};
 
 impl Messages {
     /// Delivers a message to a local user, or queues it as an offline message.

@@ -3,13 +3,13 @@
 //! The proposer has read the messages and states where the state holds them, so no search is needed
 //! here.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
 use serde::{Deserialize, Serialize};
 
 use super::Messages;
-use crate::base::clock::Timestamp;
-use crate::base::jid::Localpart;
-use crate::state::rooms::Address;
-use crate::state::{Effect, Output, Refusal};
+use crate::rooms::Address;
+use crate::{Effect, Output, Refusal};
 
 /// The maximum number of messages that one command can erase.
 pub const ERASED_MAX: usize = 1024;

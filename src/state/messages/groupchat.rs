@@ -3,11 +3,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid};
+
 use super::{Handling, Message, Messages, NewMessage, RoomText, Sent};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
-use crate::state::sessions::Session;
-use crate::state::{Context, Effect, Event, Facts, Mark, Output, Refusal};
+use crate::rooms::{Address, BODY_MAX, GroupchatMessage, Occupant, Room};
+use crate::sessions::Session;
+use crate::{Context, Effect, Event, Facts, Mark, Output, Refusal};
 
 /// The index key for all archived messages of a room, or for those of one occupant, by nickname or
 /// bare JID. `since` distinguishes the room from an earlier one with the same name.

@@ -1,12 +1,13 @@
 //! Quota accounting for messages: the bytes that each account has sent today.
 
+use hearth_base::jid::Localpart;
+
 use super::Messages;
-use crate::base::jid::Localpart;
-use crate::state::Context;
-use crate::state::quotas::{self, DailyUsage};
+use crate::Context;
+use crate::quotas::{self, DailyUsage};
 
 impl Messages {
-    pub(in crate::state) fn daily_usage(&self, username: &str) -> DailyUsage {
+    pub(crate) fn daily_usage(&self, username: &str) -> DailyUsage {
         self.sent.get(username).copied().unwrap_or_default()
     }
 

@@ -3,7 +3,7 @@
 //! A message is stored once, in the archive, an on-disk table. The state holds only the numbers of
 //! offline messages, so what a client receives at its next login cannot differ from the archive.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod archives;
 mod backfill;
@@ -24,8 +24,23 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
+pub use archives::{Archives, archives_with, author_mark};
+pub use backfill::{Backfill, Segment};
+pub use erased::Erased;
+pub use erasure::{ERASED_MAX, Erasure, Place};
+pub use groupchat::room_mark;
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::{self, Since};
+use hearth_base::jid::{Jid, Localpart};
 use imbl::{OrdMap, Vector};
+pub use message::{Archived, Handling, Message, NewMessage, RoomText, Sent};
+pub use restore::{Restoration, Restored};
+pub use retraction::{
+    ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
+};
 use serde::{Deserialize, Serialize};
+pub use skipped::ArchiveOwner;
+pub use times::{JUMP, Times};
 
 use super::encoding::{self, DecodeError};
 use super::quotas::{DailyUsage, Quota, message_cost};
@@ -33,22 +48,6 @@ use super::{
     Answer, Collection, Context, Effect, Event, Facts, Ledger, LedgerPut, Mark, Output, Question,
     Records, Refusal,
 };
-use crate::base::clock::Timestamp;
-use crate::base::formats::{self, Since};
-use crate::base::jid::{Jid, Localpart};
-
-pub use archives::{Archives, archives_with, author_mark};
-pub use backfill::{Backfill, Segment};
-pub use erased::Erased;
-pub use erasure::{ERASED_MAX, Erasure, Place};
-pub use groupchat::room_mark;
-pub use message::{Archived, Handling, Message, NewMessage, RoomText, Sent};
-pub use restore::{Restoration, Restored};
-pub use retraction::{
-    ModerationNotice, Retraction, RoomRetraction, TOMBSTONES_MAX, Tombstone, is_same_message,
-};
-pub use skipped::ArchiveOwner;
-pub use times::{JUMP, Times};
 
 /// The maximum number of offline messages per user.
 pub const WAITING_MAX: usize = 1_000;

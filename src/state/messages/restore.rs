@@ -6,17 +6,17 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{Domain, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::backfill::Summary;
 use super::groupchat::{address, marks};
 use super::skipped::{ArchiveOwner, GAPS_MAX, Gap, OwnerKey, Skipped};
 use super::{Message, Messages, TOGETHER_MAX, WAITING_MAX};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{Domain, Jid, Localpart};
-use crate::state::audit::ImportId;
-use crate::state::rooms::GroupchatMessage;
-use crate::state::{Context, Effect, Facts, Mark, Output, Question, Refusal, Reply};
+use crate::audit::ImportId;
+use crate::rooms::GroupchatMessage;
+use crate::{Context, Effect, Facts, Mark, Output, Question, Refusal, Reply};
 
 /// A batch of messages from another server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,15 +6,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 
 use super::{Archived, Handling, Message, Messages, room_mark};
-use crate::base::jid::Jid;
-use crate::state::quotas::{Quota, message_cost};
-use crate::state::rooms::{Address, GroupchatMessage};
-use crate::state::{
-    Context, Effect, Facts, Ledger, LedgerPut, Mark, Output, Question, Refusal, encoding,
-};
+use crate::quotas::{Quota, message_cost};
+use crate::rooms::{Address, GroupchatMessage};
+use crate::{Context, Effect, Facts, Ledger, LedgerPut, Mark, Output, Question, Refusal, encoding};
 
 /// The maximum number of tombstones that one command can write.
 pub const TOMBSTONES_MAX: usize = 64;

@@ -3,12 +3,12 @@
 //! A later run of the same import adds exactly those. So it creates no duplicates, and does not
 //! bring back messages that were erased or purged in the meantime.
 
+use hearth_base::jid::Localpart;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::base::jid::Localpart;
-use crate::state::rooms::Address;
+use crate::rooms::Address;
 
 /// How many missing accounts and rooms one import can refer to.
 pub const GAPS_MAX: usize = 200_000;

@@ -9,7 +9,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use crate::base::clock::Timestamp;
+use hearth_base::clock::Timestamp;
 
 /// Messages that nodes propose concurrently may arrive in any order. A timestamp that goes back by
 /// more than this many milliseconds means that a clock was wrong.

@@ -1,10 +1,11 @@
 //! Updates the properties that grant permissions to a group when that group is renamed or deleted.
 
+use hearth_base::groupjid;
+use hearth_base::jid::{BareJid, Domain};
+use hearth_base::userref::{Reference, reference};
+
 use super::{ADMIN_GROUP, JID_LISTS, Properties};
-use crate::base::groupjid;
-use crate::base::jid::{BareJid, Domain};
-use crate::base::userref::{Reference, reference};
-use crate::state::{Context, Event, Output};
+use crate::{Context, Event, Output};
 
 impl Properties {
     pub(super) fn rename_group(

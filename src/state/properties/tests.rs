@@ -1,10 +1,11 @@
 //! Tests of the property commands.
 #![allow(clippy::unwrap_used)]
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats;
+use hearth_base::jid::Localpart;
+
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::formats;
-use crate::base::jid::Localpart;
 
 fn cx() -> Context {
     Context {

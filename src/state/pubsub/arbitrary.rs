@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::jid::Jid;
 
 /// The SHA-1 of an avatar.
 const DIGEST: &str = "111f4b3c50d7b0df729d299bc6f8e9ef9066971f";

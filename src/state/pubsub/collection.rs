@@ -3,18 +3,18 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::config::{AVATAR_DATA, AVATAR_METADATA, ROOM_VCARD};
 use super::node::StoredNode;
-use super::people::check_account;
+use super::subscribers::check_account;
 use super::{Address, Command, Host, Node, PubSub};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::changes::{Kind, Touch, touches};
-use crate::state::encoding::{self, DecodeError};
-use crate::state::quotas;
-use crate::state::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
+use crate::changes::{Kind, Touch, touches};
+use crate::encoding::{self, DecodeError};
+use crate::quotas;
+use crate::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal};
 
 #[derive(Serialize, Deserialize)]
 enum Record {

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::config::{AVATAR_DATA, AVATAR_METADATA};
 use super::{Address, Affiliation, Host, Restoration, Setting, Subscription};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Jid, Localpart};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
+
 use super::publish::stored;
 use super::{Address, Item, KEPT_MAX, Limits, NewItem, News, Node, PubSub};
-use crate::base::jid::BareJid;
-use crate::state::{Context, LedgerPut, Output, Refusal};
+use crate::{Context, LedgerPut, Output, Refusal};
 
 /// Changes to the items of one node that have not been stored.
 pub(super) struct Draft {

@@ -4,13 +4,12 @@
 //! An item counts for its publisher. A node of the service is charged to its creator; one from an
 //! import or an older store format counts for its first owner.
 
+use hearth_base::jid::{BareJid, Localpart};
+
 use super::{Address, Affiliation, Command, Host, Item, Node, PubSub, Revision};
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::changes::differing;
-use crate::state::quotas::{
-    self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, list_bytes, text_bytes,
-};
-use crate::state::{Context, Effect, Facts, Output, Question, Refusal};
+use crate::changes::differing;
+use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, list_bytes, text_bytes};
+use crate::{Context, Effect, Facts, Output, Question, Refusal};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -133,7 +132,7 @@ fn resized<'n>(old: &'n Node, new: &'n Node) -> impl Iterator<Item = (Part, u64,
 
 impl Command {
     /// See [`quotas::payer`].
-    pub(in crate::state) fn payer(&self) -> Option<(&BareJid, &'static [Quota])> {
+    pub(crate) fn payer(&self) -> Option<(&BareJid, &'static [Quota])> {
         use Quota::{MessageBytes, PubSubAffiliations, PubSubBytes, PubSubNodes};
         let quotas: &[Quota] = match self {
             Self::Create(_) => &[PubSubNodes, PubSubBytes],
@@ -160,7 +159,7 @@ impl Command {
 }
 
 impl PubSub {
-    pub(in crate::state) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
+    pub(crate) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
         let (meter, name) = (&self.meter, account.node().unwrap_or_default());
         let totals = meter.charges.totals(account);
         match quota {

@@ -6,44 +6,43 @@
 //! Item metadata is in the state, while payloads are in an on-disk table. Each item refers to its
 //! payload by number. Unreferenced payloads are deleted later.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod collection;
 mod command;
 pub mod config;
 mod draft;
-mod fault;
+mod error;
+mod events;
 mod metering;
-mod news;
 mod node;
-mod people;
 mod publish;
 mod restore;
 mod revision;
+mod subscribers;
 #[cfg(test)]
 mod tests;
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use imbl::OrdMap;
-use serde::{Deserialize, Serialize};
-
-use super::changes::TrackedMap;
-use super::multimap::MultiMap;
-use super::rooms;
-use crate::base::jid::{BareJid, Domain, Localpart};
-
 pub use command::{
     Actor, AffiliationChanges, Command, Configuration, Creation, Limits, NewItem, Order,
     Publication, Retraction, SubscriptionChanges, SubscriptionRequest, Unsubscription,
 };
 pub use config::{AccessModel, Config, PublishModel, SendLast, Setting, UNLIMITED};
-pub use fault::Fault;
-pub use news::{News, Notice};
+pub use error::Fault;
+pub use events::{News, Notice};
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use imbl::OrdMap;
 pub use node::{Affiliation, Item, Node, Subscription};
 pub use restore::{Restoration, Restored};
 pub use revision::{Change, Revision, Split, digest};
+use serde::{Deserialize, Serialize};
+
+use super::changes::TrackedMap;
+use super::rooms;
+use super::util::multimap::MultiMap;
 
 /// The largest payload, in bytes, that is cached in memory while it is the newest of its node.
 pub const KEPT_MAX: usize = 1024;

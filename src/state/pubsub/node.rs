@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Jid, Resource};
 use imbl::OrdMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::config::{AccessModel, Config, PublishModel};
 use super::{Fault, Host};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Domain, Jid, Resource};
 
 /// An entity's affiliation with a node (XEP-0060 §4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::BareJid;
+
 use super::{
     Actor, Address, Affiliation, Config, Configuration, Creation, Fault, Host, Item, Limits,
     NewItem, News, Node, Order, PubSub, Publication, Retraction, Setting,
 };
-use crate::base::jid::BareJid;
-use crate::state::{Context, Ledger, LedgerPut, Output, Refusal, encoding};
+use crate::{Context, Ledger, LedgerPut, Output, Refusal, encoding};
 
 impl PubSub {
     pub(super) fn find(&self, address: &Address) -> Result<Node, Fault> {

@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::publish::stored;
@@ -10,9 +12,7 @@ use super::{
     Address, Affiliation, Config, Fault, Host, Item, KEPT_MAX, Limits, News, Node, PubSub, Setting,
     Subscription,
 };
-use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Jid, Localpart};
-use crate::state::{Context, Facts, Output, Question, Refusal};
+use crate::{Context, Facts, Output, Question, Refusal};
 
 /// A node from another server, or some of its items.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{Address, Config, Host, Limits, NewItem, Node, PubSub, Publication, Setting};
-use crate::state::{Context, Output, Refusal};
+use crate::{Context, Output, Refusal};
 
 /// A set of related item changes. They cannot be refused, because other collections have already
 /// applied their part of the command.

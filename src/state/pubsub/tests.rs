@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::jid::Jid;
-use crate::state::tests::{World, arbitrary as any_proposal, name};
-use crate::state::{Applied, Collection, Event, Ledger, Refusal, Reply, users};
+use crate::testing::{World, arbitrary as any_proposal, name};
+use crate::{Applied, Collection, Event, Ledger, Refusal, Reply, users};
 
 const LIMITS: Limits = Limits {
     payload: 2000,
@@ -253,7 +253,7 @@ fn an_older_protocol_undoes_nothing_that_it_has_not_seen() {
         settings: Vec::new(),
         limits: LIMITS,
     };
-    let element = crate::state::private::SplitElement {
+    let element = crate::private::SplitElement {
         username: name("ann"),
         key: "storage:bookmarks storage".into(),
         element: Split {
@@ -262,7 +262,7 @@ fn an_older_protocol_undoes_nothing_that_it_has_not_seen() {
             revision: revision.into(),
         },
     };
-    let applied = world.apply(crate::state::private::Command::Split(element));
+    let applied = world.apply(crate::private::Command::Split(element));
     assert_eq!(news(&applied).len(), 2);
     assert_eq!(ids(&world, &address), ["two", "three"]);
 }

@@ -4,11 +4,11 @@
 //! to the account that wrote it until it is removed. Handing an object over neither frees the
 //! previous owner's quota nor consumes the new owner's.
 
+use hearth_base::jid::{BareJid, Localpart, Resource};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use crate::base::jid::{BareJid, Localpart, Resource};
-use crate::state::Effect;
+use crate::Effect;
 
 /// Identifies a paying account, and is never reused. Charges do not name accounts, so renaming or
 /// deleting one takes constant time.

@@ -1,12 +1,12 @@
 //! The daily quota for messages.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
 
 use super::{Quota, text_bytes};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{Jid, Localpart};
-use crate::state::messages::Message;
-use crate::state::{Context, Effect, Facts, Output, Refusal};
+use crate::messages::Message;
+use crate::{Context, Effect, Facts, Output, Refusal};
 
 const DAY_MILLIS: i64 = 24 * 60 * 60 * 1000;
 

@@ -10,16 +10,15 @@ mod tally;
 #[cfg(test)]
 mod tests;
 
-use serde::{Deserialize, Serialize};
-
-use super::{Command, Output, Refusal, State};
-use crate::base::clock::Timestamp;
-use crate::base::jid::BareJid;
-
 pub(super) use charges::{Charges, Part, Record};
 pub use daily::DailyUsage;
 pub(super) use daily::{charge_notifications, message_cost};
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::BareJid;
+use serde::{Deserialize, Serialize};
 pub(super) use tally::Tally;
+
+use super::{Command, Output, Refusal, State};
 
 /// The first store format in which quotas are enforced.
 pub const FORMAT: u8 = 3;

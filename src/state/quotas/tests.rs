@@ -1,13 +1,13 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
+use hearth_base::jid::{Domain, Jid};
 use proptest::prelude::*;
 use uuid::Uuid;
 
 use super::*;
-use crate::base::jid::{Domain, Jid};
-use crate::state::affiliations::Affiliation;
-use crate::state::tests::{World, arbitrary, empty, name, writing};
-use crate::state::{LogEntry, Outcome, Proposal, RequestId, pubsub, rooms, rosters, users};
+use crate::affiliations::Affiliation;
+use crate::testing::{World, arbitrary, empty, name, writing};
+use crate::{LogEntry, Outcome, Proposal, RequestId, pubsub, rooms, rosters, users};
 
 const PUBSUB_LIMITS: pubsub::Limits = pubsub::Limits {
     payload: 10_000,

@@ -1,13 +1,13 @@
 //! Random commands. They use few names, so that they affect the same rooms.
 
+use hearth_base::jid::Resource;
 use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::jid::Resource;
-use crate::state::pubsub;
-use crate::state::services::arbitrary::name_of;
-use crate::state::sessions::arbitrary::jid;
+use crate::pubsub;
+use crate::services::arbitrary::name_of;
+use crate::sessions::arbitrary::jid;
 
 const USERS: [&str; 4] = ["ann", "bob", "cid", "admin"];
 
@@ -28,7 +28,7 @@ fn nick() -> impl Strategy<Value = Resource> {
 pub fn address() -> impl Strategy<Value = Address> {
     let room =
         prop::sample::select(vec!["tea", "mug"]).prop_map(|name| Localpart::parse(name).unwrap());
-    (crate::state::services::arbitrary::domain(), room)
+    (crate::services::arbitrary::domain(), room)
         .prop_map(|(service, room)| Address { service, room })
 }
 

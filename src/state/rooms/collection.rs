@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain, Localpart};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
@@ -14,16 +16,12 @@ use super::occupants::remember;
 use super::registration::Registration;
 use super::room::{Address, Room, StoredRoom};
 use super::{Command, NewVcard, Rooms};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Domain, Localpart};
-use crate::state::affiliations::Affiliate;
-use crate::state::changes::{Kind, Touch, differing, touches};
-use crate::state::cleanups::Slice;
-use crate::state::encoding::{self, DecodeError};
-use crate::state::quotas;
-use crate::state::{
-    Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal,
-};
+use crate::affiliations::Affiliate;
+use crate::changes::{Kind, Touch, differing, touches};
+use crate::cleanups::Slice;
+use crate::encoding::{self, DecodeError};
+use crate::quotas;
+use crate::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
 
 #[derive(Serialize, Deserialize)]
 enum Record {

@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::entity::UserOrGroup;
@@ -10,12 +13,9 @@ use super::event::{Cause, RoomEvent};
 use super::room::{Address, Room, Subject};
 use super::settings::Settings;
 use super::{ROOMS_MAX, Rooms, invite};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Resource};
-use crate::state::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
-use crate::state::difference::difference;
-use crate::state::{Context, Effect, Facts, Output, Question, Refusal};
+use crate::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
+use crate::diff::difference;
+use crate::{Context, Effect, Facts, Output, Question, Refusal};
 
 /// One entry in the affiliations of a [`Definition`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

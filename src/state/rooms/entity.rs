@@ -3,11 +3,11 @@
 //! The API accepts JIDs, usernames and group names in the same parameter. Only the state knows
 //! which groups exist.
 
+use hearth_base::jid::{BareJid, Jid};
 use serde::{Deserialize, Serialize};
 
-use crate::base::jid::{BareJid, Jid};
-use crate::state::affiliations::Affiliate;
-use crate::state::{Facts, Question, Refusal};
+use crate::affiliations::Affiliate;
+use crate::{Facts, Question, Refusal};
 
 /// A user or group, parsed as far as possible without knowing which groups exist.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

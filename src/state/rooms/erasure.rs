@@ -1,8 +1,8 @@
 //! Removes erased messages from a room's history and subject.
 
 use super::{RoomEvent, Rooms};
-use crate::state::Output;
-use crate::state::messages::Place;
+use crate::Output;
+use crate::messages::Place;
 
 impl Rooms {
     /// Removes a message from the history or the subject of its room.

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::room::{GroupchatMessage, Occupant};
 use super::settings::{Password, Settings};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Resource};
-use crate::state::affiliations::Affiliation;
+use crate::affiliations::Affiliation;
 
 /// Why an occupant is no longer in a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,8 +8,8 @@ use super::entity::UserOrGroup;
 use super::event::Cause;
 use super::room::{Address, Room};
 use super::{Rooms, invite};
-use crate::state::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
-use crate::state::{Context, Facts, Output, Refusal};
+use crate::affiliations::{AFFILIATES_MAX, Affiliate, Affiliation};
+use crate::{Context, Facts, Output, Refusal};
 
 /// Grants an affiliation to several users and groups atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::Rooms;
 use super::event::Cause;
 use super::room::{Address, Occupant, Room};
-use crate::state::Output;
-use crate::state::affiliations::Affiliate;
-use crate::state::cleanups::Slice;
+use crate::Output;
+use crate::affiliations::Affiliate;
+use crate::cleanups::Slice;
 
 impl Rooms {
     /// Renames a group in the occupants of all rooms, and then in affiliations. In this order no

@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::Jid;
+use hearth_base::stanza;
+
 use super::Rooms;
 use super::entity::{Entity, UserOrGroup, people};
 use super::event::Cause;
 use super::grant::check;
 use super::room::{Address, Room};
 use super::settings::Password;
-use crate::base::jid::Jid;
-use crate::base::stanza;
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::messages::{Handling, Message};
-use crate::state::{Context, Effect, Facts, Output, Refusal};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::messages::{Handling, Message};
+use crate::{Context, Effect, Facts, Output, Refusal};
 
 /// The maximum number of users that can be invited at once.
 pub const INVITATIONS_MAX: usize = 10_000;

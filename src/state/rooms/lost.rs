@@ -5,15 +5,15 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Resource};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::Rooms;
 use super::event::{LeaveReason, RoomEvent};
 use super::room::{Address, Occupant, Room};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Resource};
-use crate::state::{Output, Refusal};
+use crate::{Output, Refusal};
 
 /// The maximum number of departures announced in one log entry.
 const TOGETHER: usize = 1000;

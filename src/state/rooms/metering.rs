@@ -3,12 +3,13 @@
 //! A room that a client creates is charged to its creator. Any other room (from the API, an import
 //! or an older store format) counts for its first owner.
 
+use hearth_base::jid::{BareJid, Localpart};
+
 use super::moderation::NewRank;
 use super::{Address, Command, Room, Rooms, UserOrGroup};
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, text_bytes};
-use crate::state::{Context, Facts, Output, Question, Refusal};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::quotas::{self, Charges, Part, Quota, RECORD_OVERHEAD, Tally, text_bytes};
+use crate::{Context, Facts, Output, Question, Refusal};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Meter {
@@ -120,7 +121,7 @@ impl Command {
     }
 
     /// See [`quotas::payer`].
-    pub(in crate::state) fn payer(&self) -> Option<(&BareJid, &'static [Quota])> {
+    pub(crate) fn payer(&self) -> Option<(&BareJid, &'static [Quota])> {
         let quotas: &[Quota] = match self {
             Self::Enter { .. } => &[Quota::Rooms],
             _ => &[Quota::MucBytes, Quota::MessageBytes],
@@ -159,7 +160,7 @@ impl Command {
 }
 
 impl Rooms {
-    pub(in crate::state) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
+    pub(crate) fn quota_usage(&self, account: &BareJid, quota: Quota) -> u64 {
         let totals = self.meter.charges.totals(account);
         match quota {
             Quota::Rooms => totals.objects + self.meter.by_first_owner.get(account),

@@ -3,7 +3,7 @@
 //! A room is not owned by any node: all nodes know its occupants and see its messages in the same
 //! order.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used)]
 pub mod arbitrary;
 mod collection;
@@ -30,29 +30,28 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use imbl::{OrdMap, OrdSet};
-use serde::{Deserialize, Serialize};
-
-use super::affiliations::{Affiliate, Affiliation};
-use super::beginning::beginning;
-use super::changes::TrackedMap;
-use super::cleanups::Slice;
-use super::multimap::MultiMap;
-use super::pubsub::{Host, Revision};
-use super::{Context, Effect, Event, Facts, Output, Refusal, Reply};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Domain, Jid, Localpart, Resource};
-
 pub use definition::{AffiliationEntry, Definition, Past};
 pub use entity::UserOrGroup;
 pub use event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
 pub use grant::Grant;
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
+use imbl::{OrdMap, OrdSet};
 pub use moderation::{Change, NewRank};
 pub use occupants::{BODY_MAX, Entrant, PRESENCE_MAX};
 pub use registration::Registration;
 pub use room::{Address, GroupchatMessage, Occupant, Room};
+use serde::{Deserialize, Serialize};
 pub use settings::{AllowPm, Password, Role, Settings};
+
+use super::affiliations::{Affiliate, Affiliation};
+use super::changes::TrackedMap;
+use super::cleanups::Slice;
+use super::pubsub::{Host, Revision};
+use super::util::multimap::MultiMap;
+use super::util::prefix_scan::beginning;
+use super::{Context, Effect, Event, Facts, Output, Refusal, Reply};
 
 /// The maximum number of rooms.
 pub const ROOMS_MAX: usize = 1_000_000;

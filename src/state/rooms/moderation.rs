@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, LeaveReason, RoomEvent};
@@ -11,10 +12,9 @@ use super::occupants::affiliation_of;
 use super::room::{Address, Occupant, Room};
 use super::settings::{Role, Settings};
 use super::{Rooms, invite};
-use crate::base::jid::{BareJid, Jid, Resource};
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::difference::difference;
-use crate::state::{Context, Facts, Output, Refusal};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::diff::difference;
+use crate::{Context, Facts, Output, Refusal};
 
 /// One change that an occupant requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

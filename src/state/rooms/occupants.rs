@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::event::{Cause, HistoryRequest, LeaveReason, RoomEvent};
@@ -9,11 +11,9 @@ use super::lost::Lost;
 use super::room::{Address, GroupchatMessage, Occupant, Room, Subject};
 use super::settings::{Password, Role, Settings};
 use super::{ROOMS_MAX, Rooms};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Jid, Resource};
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::sessions::{EndReason, Session};
-use crate::state::{Context, Facts, Output, Refusal};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::sessions::{EndReason, Session};
+use crate::{Context, Facts, Output, Refusal};
 
 /// The maximum number of sessions in a room, regardless of its settings.
 pub const OCCUPANTS_MAX: usize = 10_000;
@@ -397,8 +397,8 @@ impl Rooms {
     }
 
     /// Destroys rooms whose occupants were lost with their node and have not rejoined.
-    pub(super) fn expire(&mut self, before: crate::base::clock::Timestamp) -> Output {
-        let is_old = |(since, _): &&(crate::base::clock::Timestamp, Address)| *since < before;
+    pub(super) fn expire(&mut self, before: hearth_base::clock::Timestamp) -> Output {
+        let is_old = |(since, _): &&(hearth_base::clock::Timestamp, Address)| *since < before;
         let old = self.abandoned.iter().take_while(is_old);
         let old: Vec<Address> = old.map(|(_, address)| address.clone()).collect();
         let mut output = Output::default();

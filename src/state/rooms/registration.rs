@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::Rooms;
@@ -14,10 +15,9 @@ use super::grant::check;
 use super::invite::offer;
 use super::occupants::affiliation_of;
 use super::room::{Address, Room};
-use crate::base::jid::{BareJid, Jid, Resource};
-use crate::state::affiliations::{Affiliate, Affiliation};
-use crate::state::messages::{Handling, Message};
-use crate::state::{Context, Facts, Output, Refusal};
+use crate::affiliations::{Affiliate, Affiliation};
+use crate::messages::{Handling, Message};
+use crate::{Context, Facts, Output, Refusal};
 
 /// The maximum number of admins that are asked to approve a registration.
 const ADMINS_MAX: usize = 100;

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+
 use super::occupants::remember;
 use super::{Address, GroupchatMessage, Occupant, Role, Room, RoomEvent, Rooms};
-use crate::base::clock::Timestamp;
-use crate::state::{Output, Refusal};
+use crate::{Output, Refusal};
 
 impl Room {
     /// The occupant, if it may remove the messages of others.

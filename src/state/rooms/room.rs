@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::settings::{AllowPm, Role, Settings};
-use crate::base::clock::Timestamp;
-use crate::base::jid::{BareJid, Domain, Jid, Localpart, Resource};
-use crate::state::affiliations::{Affiliate, Affiliation, Affiliations};
-use crate::state::{Refusal, encoding};
+use crate::affiliations::{Affiliate, Affiliation, Affiliations};
+use crate::{Refusal, encoding};
 
 /// The JID of a room, in its parts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! Room configuration (XEP-0045 §10.1).
 
+use hearth_base::secrets::Secret;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::base::secrets::Secret;
-use crate::state::difference::Values;
+use crate::diff::Values;
 
 /// The password of a room. A blank one means that none is required.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! Random commands. They use few names, so that they affect the same rosters.
 
+use hearth_base::jid::BareJid;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 
 use super::{Command, Contact, List, Subscription, SubscriptionStanza};
-use crate::base::jid::BareJid;
 
 fn jid(jids: &[&'static str]) -> impl Strategy<Value = BareJid> + use<> {
     prop::sample::select(jids.to_vec()).prop_filter_map("a JID", |text| BareJid::parse(text).ok())

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Localpart};
 use imbl::OrdMap;
 
 use super::exchange::Party;
@@ -10,9 +11,8 @@ use super::{
     CONTACTS_MAX, Command, Contact, Known, List, REQUESTS_MAX, Roster, Rosters, Subscription,
     SubscriptionStanza,
 };
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::cleanups::Slice;
-use crate::state::{Context, Event, Facts, Output, Refusal, Reply};
+use crate::cleanups::Slice;
+use crate::{Context, Event, Facts, Output, Refusal, Reply};
 
 /// See [`super::Command::Update`].
 pub(super) struct Change {

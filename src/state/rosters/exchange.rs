@@ -4,10 +4,11 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Localpart};
+
 use super::subscription::{SubscriptionStanza, SubscriptionState};
 use super::{Contact, Known, REQUEST_SIZE_MAX, REQUESTS_MAX, Rosters};
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::{Event, Output, Refusal};
+use crate::{Event, Output, Refusal};
 
 /// One side of an exchange.
 #[derive(Clone, Copy)]

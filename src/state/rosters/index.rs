@@ -3,10 +3,9 @@
 //! Renaming or deleting an account changes its entry in every roster, and there may be millions of
 //! rosters.
 
+use hearth_base::jid::{BareJid, Localpart};
 use imbl::{OrdMap, OrdSet};
 use sha2::{Digest, Sha256};
-
-use crate::base::jid::{BareJid, Localpart};
 
 /// The number of a roster in the index. Numbers are never reused.
 pub(super) type RosterNumber = u64;

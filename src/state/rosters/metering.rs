@@ -3,10 +3,11 @@
 //! A contact counts for the roster's owner. A pending subscription request is stored in the
 //! recipient's roster but counts for its sender, so nobody can fill another account's quota.
 
+use hearth_base::jid::BareJid;
+
 use super::{Command, Roster, Rosters};
-use crate::base::jid::BareJid;
-use crate::state::quotas::{self, RECORD_OVERHEAD, list_bytes, text_bytes};
-use crate::state::{Context, Facts, Output, Refusal};
+use crate::quotas::{self, RECORD_OVERHEAD, list_bytes, text_bytes};
+use crate::{Context, Facts, Output, Refusal};
 
 impl Roster {
     /// The cost of the contact with this JID, and that of its pending request; 0 if there is none.
@@ -21,7 +22,7 @@ impl Roster {
 
 impl Command {
     /// See [`quotas::payer`].
-    pub(in crate::state) fn payer(&self) -> Option<&BareJid> {
+    pub(crate) fn payer(&self) -> Option<&BareJid> {
         match self {
             Self::Set { owner, .. } | Self::Send { owner, .. } => Some(owner),
             Self::Add { .. } | Self::Update { .. } | Self::Remove { .. } | Self::Replace(_) => None,
@@ -30,7 +31,7 @@ impl Command {
 }
 
 impl Rosters {
-    pub(in crate::state) fn quota_usage(&self, account: &BareJid) -> u64 {
+    pub(crate) fn quota_usage(&self, account: &BareJid) -> u64 {
         let roster = account.node().and_then(|name| self.by_owner.get(name));
         roster.map_or(0, |roster| roster.bytes) + self.request_bytes.get(account)
     }

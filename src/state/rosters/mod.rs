@@ -4,7 +4,7 @@
 //! Contacts that come from shared groups are not stored here. See
 //! [`super::groups::Groups::seen_by`] for those.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
 mod change;
 mod exchange;
@@ -16,19 +16,18 @@ mod tests;
 
 use std::sync::Arc;
 
+use exchange::Party;
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart};
 use imbl::OrdMap;
+use index::{ContactIndex, RosterNumber};
 use serde::{Deserialize, Serialize};
+pub use subscription::{Subscription, SubscriptionStanza};
 
 use super::changes::{AffectedRosters, Kind, NAMED_ROSTERS_MAX, Touch, TrackedMap, touches};
 use super::encoding::{self, DecodeError};
 use super::quotas::Tally;
 use super::{Answer, Collection, Context, Effect, Facts, Item, Output, Question, Records, Refusal};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Localpart};
-
-use exchange::Party;
-use index::{ContactIndex, RosterNumber};
-pub use subscription::{Subscription, SubscriptionStanza};
 
 /// The maximum number of contacts in a roster.
 pub const CONTACTS_MAX: usize = 10_000;

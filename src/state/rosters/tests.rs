@@ -3,8 +3,8 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::state::tests::{World, name};
-use crate::state::{Event, groups, users};
+use crate::testing::{World, name};
+use crate::{Event, groups, users};
 
 fn jid(text: &str) -> BareJid {
     BareJid::parse(text).unwrap()
@@ -403,7 +403,7 @@ fn whoever_is_seen_through_a_group_can_ask_for_the_other() {
 #[test]
 fn a_blocked_user_cannot_ask() {
     let mut world = world();
-    let block = crate::state::blocks::Command::Block {
+    let block = crate::blocks::Command::Block {
         username: name("bob"),
         jids: vec![user("ann").into()],
     };

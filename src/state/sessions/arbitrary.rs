@@ -1,12 +1,12 @@
 //! Random commands. They use few names, nodes and serials, so that they affect the same sessions.
 
+use hearth_base::clock::Timestamp;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::state::devices;
+use crate::devices;
 
 pub fn jid() -> impl Strategy<Value = Jid> {
     ("ann|bob|cid", "phone|desk").prop_filter_map("a JID", |(name, resource)| {

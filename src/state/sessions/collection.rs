@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart, Resource};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Activity, Announcement, Command, EndReason, Named, Seen, Session, Sessions};
-use crate::base::formats::Since;
-use crate::base::jid::{BareJid, Localpart, Resource};
-use crate::state::blocks::Filter;
-use crate::state::changes::{Kind, Touch, differing, touches};
-use crate::state::encoding::{self, DecodeError};
-use crate::state::{
+use crate::blocks::Filter;
+use crate::changes::{Kind, Touch, differing, touches};
+use crate::encoding::{self, DecodeError};
+use crate::{
     Answer, Collection, Context, Effect, Event, Facts, Output, Question, Records, Refusal, Reply,
 };
 

@@ -3,12 +3,12 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::{Jid, Localpart, Resource};
 use serde::{Deserialize, Serialize};
 
 use super::{Move, NewSession, Presence, Seen};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::{Jid, Localpart, Resource};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Command {

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Jid;
 use imbl::OrdMap;
 use uuid::Uuid;
 
 use super::{Session, Sessions};
-use crate::base::jid::Jid;
-use crate::state::beginning::beginning;
+use crate::util::prefix_scan::beginning;
 
 impl Sessions {
     /// All sessions, including those of dead nodes.

@@ -4,40 +4,39 @@
 //! that incarnation ends, its sessions are hidden immediately. They are then removed in slices,
 //! because there may be many and other log entries must not wait for them.
 
-#[cfg(test)]
+#[cfg(any(test, feature = "testing"))]
 pub mod arbitrary;
-mod changing;
+mod close;
 mod collection;
 mod command;
 mod deliveries;
-mod ending;
+mod handover;
+mod last_activity;
 mod lookup;
-mod moving;
 mod open;
-mod recipients;
-mod seen;
+pub mod recipients;
 mod session;
 #[cfg(test)]
 mod tests;
+mod updates;
 
 use std::sync::Arc;
 
+pub use close::Departure;
+pub use command::{Activity, Announcement, Command, Named, Received};
+pub use deliveries::Deliveries;
+pub use handover::Move;
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{Jid, Localpart, Resource};
 use imbl::{OrdMap, OrdSet, Vector};
+pub use last_activity::Seen;
+pub use open::NewSession;
+pub use recipients::{copied, permitted, recipients};
+pub use session::{EndReason, Presence, Session, Show};
 use uuid::Uuid;
 
 use super::Refusal;
 use super::changes::TrackedMap;
-use crate::base::clock::Timestamp;
-use crate::base::jid::{Jid, Localpart, Resource};
-
-pub use command::{Activity, Announcement, Command, Named, Received};
-pub use deliveries::Deliveries;
-pub use ending::Departure;
-pub use moving::Move;
-pub use open::NewSession;
-pub use recipients::{copied, permitted, recipients};
-pub use seen::Seen;
-pub use session::{EndReason, Presence, Session, Show};
 
 /// The sessions of one incarnation of a node.
 #[derive(Clone, Debug)]

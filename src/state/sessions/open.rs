@@ -3,14 +3,14 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::formats::Since;
+use hearth_base::jid::{Jid, Localpart};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Deliveries, EndReason, Presence, Session, Sessions};
-use crate::base::formats::Since;
-use crate::base::jid::{Jid, Localpart};
-use crate::state::devices::DeviceLogin;
-use crate::state::{Context, Effect, Event, Facts, Output, Question, Refusal, Reply};
+use crate::devices::DeviceLogin;
+use crate::{Context, Effect, Event, Facts, Output, Question, Refusal, Reply};
 
 /// The hard limit on sessions per user, regardless of the limit in the command.
 pub const PER_USER_MAX: usize = 100;

@@ -3,11 +3,12 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Jid;
+
 use super::{Session, Sessions};
-use crate::base::jid::Jid;
-use crate::state::blocks::{Filter, StanzaKind};
-use crate::state::messages::Message;
-use crate::state::{Effect, Mark, Output};
+use crate::blocks::{Filter, StanzaKind};
+use crate::messages::Message;
+use crate::{Effect, Mark, Output};
 
 /// The user's `sessions` that receive a message addressed to `to`. If there are none, it becomes an
 /// offline message. `None` if it was only for one resource, which is not connected.

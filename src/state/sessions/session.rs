@@ -3,13 +3,13 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Jid;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Deliveries;
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::Jid;
 
 /// Maximum length of a status text, in characters. Longer texts are truncated.
 pub const STATUS_MAX: usize = 1024;

@@ -1,12 +1,13 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
-use super::ending::SLICE;
+use hearth_base::clock::Timestamp;
+
+use super::close::SLICE;
 use super::open::PER_USER_MAX;
 use super::session::{CHILDREN_MAX, STATUS_MAX};
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::state::tests::{World, name};
-use crate::state::{Applied, Collection, Command as Any, Event, Reply, lockouts, nodes, users};
+use crate::testing::{World, name};
+use crate::{Applied, Collection, Command as Any, Event, Reply, lockouts, nodes, users};
 
 const NODE: Uuid = Uuid::from_u128(7);
 

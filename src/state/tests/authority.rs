@@ -1,18 +1,19 @@
 //! Privilege escalation attempts by API keys and delegated administrators. The state machine
 //! refuses all of them.
 
-use super::{World, arbitrary, name};
-use crate::base::clock::Timestamp;
-use crate::base::jid::BareJid;
-use crate::base::scopes::{Area, Scope};
-use crate::base::secrets::Verifier;
-use crate::state::groups::Command as Groups;
-use crate::state::keys::{Command as Keys, Digest};
-use crate::state::lockouts::Command as Lockouts;
-use crate::state::properties::{ADMIN_GROUP, ADMINS, Appointment, Command as Properties};
-use crate::state::rights::Rights;
-use crate::state::users::{Changes, Command as Users, Trust};
-use crate::state::{Authority, Command, Outcome, Proposal, Refusal, Reply};
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::BareJid;
+use hearth_base::scopes::{Area, Scope};
+use hearth_base::secrets::Verifier;
+
+use crate::groups::Command as Groups;
+use crate::keys::{Command as Keys, Digest};
+use crate::lockouts::Command as Lockouts;
+use crate::permissions::Rights;
+use crate::properties::{ADMIN_GROUP, ADMINS, Appointment, Command as Properties};
+use crate::testing::{World, arbitrary, name};
+use crate::users::{Changes, Command as Users, Trust};
+use crate::{Authority, Command, Outcome, Proposal, Refusal, Reply};
 
 fn apply(world: &mut World, authority: Authority, command: impl Into<Command>) -> Outcome {
     let proposal = Proposal {

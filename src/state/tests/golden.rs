@@ -7,15 +7,15 @@
 
 use std::collections::BTreeMap;
 
+use hearth_base::jid::{BareJid, Domain, Jid, Resource};
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use uuid::Uuid;
 
-use super::{arbitrary, name, writing};
-use crate::base::jid::{BareJid, Domain, Jid, Resource};
-use crate::state::affiliations::Affiliation;
-use crate::state::audit::Entry;
-use crate::state::{
+use crate::affiliations::Affiliation;
+use crate::audit::Entry;
+use crate::testing::{arbitrary, name, writing};
+use crate::{
     Applied, Command, Ledger, LogEntry, Proposal, State, messages, nodes, rooms, sessions,
 };
 
@@ -267,7 +267,7 @@ fn write_golden() {
     let log: Vec<_> = entries.map(|entry| entry.encode().unwrap()).collect();
     let (state, audit) = replay(UNRELEASED, &log);
     let dir = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("src/state/tests/golden")
+        .join("tests/golden")
         .join(UNRELEASED.to_string());
     let write = |name: &str, lines: Vec<String>| {
         std::fs::write(dir.join(name), lines.concat()).unwrap();

@@ -2,24 +2,21 @@
 //! however they are applied.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 
-pub mod arbitrary;
 mod authority;
 mod golden;
 mod preconditions;
-mod world;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats;
+use hearth_base::jid::Domain;
 use proptest::prelude::*;
 use uuid::Uuid;
-
-use crate::base::clock::Timestamp;
-use crate::base::formats;
-use crate::base::jid::Domain;
 
 use super::{
     CollectionId, Context, LogEntry, Output, Proposal, Refusal, Report, RequestId, State, Step,
     encoding, jobs, requests, users,
 };
-pub use world::{World, empty, name, writing};
+use crate::testing::{World, arbitrary, empty, name};
 
 /// All records except cached request outcomes.
 fn records(state: &State) -> Vec<(u8, Vec<u8>)> {

@@ -2,9 +2,10 @@
 
 use proptest::prelude::*;
 
-use super::{World, applied, arbitrary, name, records};
-use crate::state::{Applied, Command, Item, Precondition, Proposal, Refusal, Tag, TagKey, Tags};
-use crate::state::{groups, rooms, users};
+use super::{applied, records};
+use crate::testing::{World, arbitrary, name};
+use crate::{Applied, Command, Item, Precondition, Proposal, Refusal, Tag, TagKey, Tags};
+use crate::{groups, rooms, users};
 
 fn apply(world: &mut World, command: impl Into<Command>, precondition: Precondition) -> Applied {
     let proposal = Proposal {
@@ -71,7 +72,7 @@ fn a_star_means_that_there_is_something() {
     let mut world = World::default();
     let item = || Item::Group("Crew".into());
     let create = || groups::Command::Join {
-        jid: crate::base::jid::BareJid::parse("ann@example.org").unwrap(),
+        jid: hearth_base::jid::BareJid::parse("ann@example.org").unwrap(),
         groups: vec!["Crew".into()],
     };
     let exists = || precondition(item(), Some(Tags::Any), None);
@@ -85,10 +86,10 @@ fn a_star_means_that_there_is_something() {
 
 #[test]
 fn what_happens_inside_a_room_does_not_change_its_tag() {
-    let room = rooms::Room::new(crate::base::clock::Timestamp(1), 1);
+    let room = rooms::Room::new(hearth_base::clock::Timestamp(1), 1);
     let tag = |room: &rooms::Room| -> Tag { TagKey::new("").tag(&room.content()) };
     let (mut busy, mut other) = (room.clone(), room.clone());
-    busy.abandoned = Some(crate::base::clock::Timestamp(2));
+    busy.abandoned = Some(hearth_base::clock::Timestamp(2));
     assert_eq!(tag(&room), tag(&busy));
     other.since = 2;
     assert_ne!(tag(&room), tag(&other));

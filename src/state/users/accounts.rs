@@ -3,11 +3,11 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
 use imbl::OrdSet;
 
-use super::super::changes::{Before, TrackedMap};
 use super::User;
-use crate::base::jid::Localpart;
+use crate::changes::{Before, TrackedMap};
 
 #[derive(Clone, Debug, Default)]
 pub struct Accounts {

@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
 use serde::{Deserialize, Serialize};
 
 use super::{Changes, User, Users};
-use crate::base::clock::Timestamp;
-use crate::base::formats::Since;
-use crate::base::jid::Localpart;
-use crate::base::secrets::{DEFAULT_ITERATIONS, Verifier};
-use crate::state::difference::difference;
-use crate::state::pubsub::{AccessModel, Split};
-use crate::state::{Context, Effect, Event, Output, Refusal, Reply};
+use crate::diff::difference;
+use crate::pubsub::{AccessModel, Split};
+use crate::{Context, Effect, Event, Output, Refusal, Reply};
 
 /// A hash of the attribute that identifies a directory entry for life, such as `entryUUID`.
 pub type EntryId = [u8; 16];

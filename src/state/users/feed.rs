@@ -1,7 +1,7 @@
 //! The changes of accounts that show in the rosters of other users, for the change feed.
 
 use super::Users;
-use crate::state::Effect;
+use crate::Effect;
 
 impl Users {
     /// A shared group lists a member only if the account exists, and under its full name.

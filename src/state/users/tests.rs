@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used)]
 
+use hearth_base::secrets::Credential;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::secrets::Credential;
-use crate::state::Ledger;
-use crate::state::tests::{World, arbitrary, name};
+use crate::Ledger;
+use crate::testing::{World, arbitrary, name};
 
 /// SCRAM-SHA-1 credentials only, as imported from other servers.
 fn weak(byte: u8) -> Verifier {

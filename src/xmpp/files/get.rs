@@ -8,11 +8,11 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::{TryStreamExt, stream};
+use hearth_base::telemetry::metrics::xmpp::FILES_SENT;
+use hearth_service::Service;
 
 use super::headers::{OF_FILE, Wanted, disposition, tag, wanted};
 use super::{id, refuse};
-use crate::actions::Service;
-use crate::telemetry::metrics::xmpp::FILES_SENT;
 
 pub async fn answer(service: &Service, request: &HttpRequest) -> HttpResponse {
     let absent = || {

@@ -3,9 +3,8 @@
 use std::ops::Range;
 
 use actix_web::http::header::{self, HeaderMap, HeaderName, HeaderValue};
-
-use crate::actions::files::plain;
-use crate::state::files::File;
+use hearth_service::files::plain;
+use hearth_state::files::File;
 
 /// Sent with every file. Files are immutable, and their URLs are secret.
 pub const OF_FILE: [(HeaderName, &str); 5] = [
@@ -98,10 +97,11 @@ pub fn wanted(range: Option<&str>, size: u64) -> Wanted {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_base::clock::Timestamp;
+    use hearth_base::jid::Localpart;
+    use hearth_state::files::{FileHash, FileId};
+
     use super::*;
-    use crate::base::clock::Timestamp;
-    use crate::base::jid::Localpart;
-    use crate::state::files::{FileHash, FileId};
 
     #[test]
     fn browsers_show_only_what_cannot_have_scripts() {

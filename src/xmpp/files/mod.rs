@@ -16,13 +16,13 @@ use actix_web::http::{Method, StatusCode, header};
 use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::future::LocalBoxFuture;
+use hearth_base::jid::BareJid;
+use hearth_http::{Connections, Encryption, HttpService, Listener, Settings};
+use hearth_service::files;
+use hearth_state::State;
+use hearth_state::files::FileId;
 
 use super::server::Server;
-use crate::actions::files;
-use crate::base::jid::BareJid;
-use crate::http::{self, Connections, Encryption, HttpService, Listener, Settings};
-use crate::state::State;
-use crate::state::files::FileId;
 
 /// This port allows one connection per this many API connections. Each needs three file
 /// descriptors.
@@ -63,7 +63,7 @@ impl Server {
 ///
 /// # Errors
 /// No thread can be started.
-pub fn listen(server: &Arc<Server>, listener: TcpListener) -> io::Result<http::Server> {
+pub fn listen(server: &Arc<Server>, listener: TcpListener) -> io::Result<hearth_http::Server> {
     let config = server.service.config();
     let settings = Settings {
         workers: config.xmpp.worker_threads(),
@@ -75,7 +75,7 @@ pub fn listen(server: &Arc<Server>, listener: TcpListener) -> io::Result<http::S
     let encryption: Encryption = Arc::new(move || tls.tls.for_https());
     let listener = Listener::Encrypted(listener, encryption);
     let service = Arc::new(OverHttps(Arc::clone(server)));
-    http::Server::start("files", listener, vec![service], settings)
+    hearth_http::Server::start("files", listener, vec![service], settings)
 }
 
 struct OverHttps(Arc<Server>);

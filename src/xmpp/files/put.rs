@@ -8,16 +8,16 @@ use actix_web::web::Payload;
 use actix_web::{HttpRequest, HttpResponse};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
+use hearth_base::telemetry::metrics::xmpp::FILES_RECEIVED;
+use hearth_service::files::NotKept;
+use hearth_service::files::NotReceived;
+use hearth_service::files::{NotTaken, Slot, media_type};
+use hearth_service::{Service, ServiceError};
+use hearth_state::Refusal;
+use hearth_state::files::Fault;
 use tokio::time::{Instant, timeout_at};
 
 use super::{id, refuse, token_in_path};
-use crate::actions::files::{NotTaken, Slot, media_type};
-use crate::actions::{Service, ServiceError};
-use crate::cluster::NotKept;
-use crate::raft::NotReceived;
-use crate::state::Refusal;
-use crate::state::files::Fault;
-use crate::telemetry::metrics::xmpp::FILES_RECEIVED;
 
 /// The minimum upload rate: this many bytes per [`PATIENCE`]. There is no overall timeout.
 const LEAST: usize = 64 * 1024;

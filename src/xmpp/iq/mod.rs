@@ -3,39 +3,27 @@
 //! Every request gets a prompt response, which is an error if no handler exists, because clients
 //! may block until it arrives.
 
-pub mod archive;
-mod blocking;
-mod commands;
-pub mod disco;
-mod last_activity;
-mod privacy;
-mod private;
-pub mod register;
-mod relays;
-mod roster;
-mod search;
-mod server;
-mod shared_groups;
-mod upload;
-mod vcard;
+mod server_info;
 
-pub use archive::ArchiveRequest;
-pub use vcard::vcard_of;
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::ServiceError;
+use hearth_service::pubsub::access::{has_accounts, service as pubsub_service};
+use hearth_service::rosters::visibility::may_know;
+use hearth_service::search::people_service;
+use hearth_state::Refusal;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::pubsub::Host;
+use hearth_state::quotas::{Quota, QuotaExceeded};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText, result};
 
 use super::blocking::check_recipient;
-use super::outbox::Outgoing;
+use super::delivery::outbox::Outgoing;
+pub use super::mam::ArchiveRequest;
+use super::pubsub;
 use super::session::Session;
-use super::stream::{Element, StanzaCondition, StanzaError, StanzaText, result};
-use super::{ns, pubsub};
-use crate::actions::ServiceError;
-use crate::actions::pubsub::access::{has_accounts, service as pubsub_service};
-use crate::actions::search::people_service;
-use crate::actions::visibility::may_know;
-use crate::base::jid::{BareJid, Jid};
-use crate::state::Refusal;
-use crate::state::blocks::StanzaKind;
-use crate::state::pubsub::Host;
-use crate::state::quotas::{Quota, QuotaExceeded};
+pub use super::vcard::vcard_of;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The result of an IQ handler: the payload of the response, if any.
 pub type Answer = Result<Option<Element>, StanzaError>;
@@ -198,7 +186,7 @@ fn service_at(session: &Session, to: &Jid) -> Option<To> {
     let services = [
         (pubsub_service(&state, domain), To::PubSub),
         (session.server.file_service(), To::Upload),
-        (upload::openfire_alias(session), To::Upload),
+        (super::http_upload::openfire_alias(session), To::Upload),
         (people_service(&state, domain), To::Search),
     ];
     let is_it = |service: Option<BareJid>| service.map(Jid::from).as_ref() == Some(to);
@@ -260,7 +248,7 @@ impl Request<'_> {
     }
 
     /// The PubSub host that the request addresses: the service or a PEP account.
-    fn host(&self) -> Option<Host> {
+    pub fn host(&self) -> Option<Host> {
         let service = self.session.service();
         let name = match &self.to {
             To::PubSub => return Some(Host::Service),
@@ -287,7 +275,7 @@ impl Request<'_> {
     }
 
     /// Rejects a `set` on a read-only resource.
-    fn only_get(&self) -> Result<(), StanzaError> {
+    pub fn only_get(&self) -> Result<(), StanzaError> {
         match self.is_set {
             true => Err(StanzaCondition::NotAllowed.into()),
             false => Ok(()),
@@ -295,7 +283,7 @@ impl Request<'_> {
     }
 
     /// Rejects a request that is not addressed to one of these recipients.
-    fn only_to(&self, to: &[To]) -> Result<(), StanzaError> {
+    pub fn only_to(&self, to: &[To]) -> Result<(), StanzaError> {
         match to.contains(&self.to) {
             true => Ok(()),
             false => Err(StanzaCondition::ServiceUnavailable.into()),

@@ -1,14 +1,15 @@
 //! The avatar hash in presence (XEP-0153). The server adds it (XEP-0398 §4), so that clients need
 //! not download their own avatar to compute it.
 
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::pubsub::shows_avatar;
+use hearth_state::State;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
 use super::write;
-use crate::actions::pubsub::shows_avatar;
-use crate::base::jid::{BareJid, Localpart};
-use crate::state::State;
-use crate::xmpp::ns;
-use crate::xmpp::server::Server;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::Element;
+use crate::server::Server;
+use crate::session::Session;
 
 /// Adds the avatar hash, unless the client opts out with an empty `<photo/>`.
 pub fn add_avatar(presence: &mut Element, hash: &str) {

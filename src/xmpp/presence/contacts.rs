@@ -6,20 +6,23 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_service::Service;
+use hearth_service::rosters::visibility::{
+    is_blocked, lists_allow_presence, may_see, watched, watchers,
+};
+use hearth_state::State;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::groups::Viewer;
+use hearth_state::rosters::{Subscription, SubscriptionStanza};
+use hearth_state::sessions::Session;
+use hearth_xml::Element;
+
 use super::stanza::{unavailable, write};
 use super::subscriptions;
-use crate::actions::Service;
-use crate::actions::visibility::{is_blocked, lists_allow_presence, may_see, watched, watchers};
-use crate::base::jid::{BareJid, Jid, Localpart};
-use crate::state::State;
-use crate::state::blocks::StanzaKind;
-use crate::state::groups::Viewer;
-use crate::state::rosters::{Subscription, SubscriptionStanza};
-use crate::state::sessions::Session;
-use crate::xmpp::clients::Client;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::server::Server;
-use crate::xmpp::stream::Element;
+use crate::delivery::outbox::Outgoing;
+use crate::server::Server;
+use crate::session::clients::Client;
 
 impl Server {
     /// A user's clients on this node.

@@ -6,17 +6,18 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::Service;
+use hearth_service::rosters::{contact, known};
+use hearth_state::State;
+use hearth_state::groups::{Difference, Reach, Regrouping, Viewer};
+use hearth_xml::Element;
+
 use super::contacts::appearance;
-use crate::actions::Service;
-use crate::actions::rosters::{contact, known};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::State;
-use crate::state::groups::{Difference, Reach, Regrouping, Viewer};
-use crate::xmpp::clients::Client;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::rosters::{self, PushId};
-use crate::xmpp::server::Server;
-use crate::xmpp::stream::Element;
+use crate::delivery::outbox::Outgoing;
+use crate::roster::{self, PushId};
+use crate::server::Server;
+use crate::session::clients::Client;
 
 impl Server {
     /// Notifies the local clients whose rosters or presence subscriptions a group change affects.
@@ -83,7 +84,7 @@ impl Told {
         }
         let is_known = difference.was_listed || contact(&state, own, other).is_some();
         if is_known && self.client.has_roster.load(Ordering::SeqCst) {
-            news.push(rosters::push(&state, own, other, id, None));
+            news.push(roster::push(&state, own, other, id, None));
         }
         let session = state.sessions.get(&self.jid);
         let is_available = session.is_some_and(|session| session.presence.available);

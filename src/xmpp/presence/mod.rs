@@ -5,6 +5,7 @@
 
 mod avatar;
 mod contacts;
+pub(crate) mod directed;
 mod groups;
 mod privacy;
 mod stanza;
@@ -12,22 +13,22 @@ mod subscriptions;
 
 use std::sync::Arc;
 
-use crate::actions::greetings::{self, Greeting};
-use crate::actions::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
-use crate::base::jid::Jid;
-use crate::state::blocks::StanzaKind;
-use crate::state::rosters::SubscriptionStanza;
-use crate::state::sessions;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::routing::Shown;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
-use crate::xmpp::{blocking, pubsub, rooms};
-
 use avatar::add_avatar;
-
+use hearth_base::jid::Jid;
+use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, may_see};
+use hearth_service::sessions::greetings::{self, Greeting};
+use hearth_state::blocks::StanzaKind;
+use hearth_state::rosters::SubscriptionStanza;
+use hearth_state::sessions;
+use hearth_xml::{Element, StanzaText};
 pub use privacy::Transition;
 pub use stanza::{unavailable, write};
+
+use crate::delivery::outbox::Outgoing;
+use crate::delivery::routing::Shown;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+use crate::{blocking, muc, pubsub};
 
 /// Handles a presence stanza. Returns the response to the client, if any.
 pub async fn answer(session: &Session, stanza: &Element) -> Option<Element> {
@@ -56,7 +57,7 @@ async fn set(session: &Session, stanza: &Element) -> Result<(), StanzaError> {
     let set = service.set_presence(jid.clone(), session.serial, presence);
     set.await?;
     if is_gone {
-        rooms::leave_all(session, stanza).await?;
+        muc::leave_all(session, stanza).await?;
     }
     if is_initial {
         let greeting = contacts::greeting(service, jid);

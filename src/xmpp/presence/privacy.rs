@@ -7,15 +7,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_service::rosters::visibility::{is_blocked, is_granted, lists_allow_presence, watched};
+use hearth_state::blocks::{List, StanzaKind};
+use hearth_state::groups::Reach;
+use hearth_state::sessions::Session;
+use hearth_state::{Event, State};
+
 use super::stanza::{unavailable, write};
-use crate::actions::visibility::{is_blocked, is_granted, lists_allow_presence, watched};
-use crate::base::jid::{BareJid, Jid, Localpart};
-use crate::state::blocks::{List, StanzaKind};
-use crate::state::groups::Reach;
-use crate::state::sessions::Session;
-use crate::state::{Event, State};
-use crate::xmpp::clients::Client;
-use crate::xmpp::server::Server;
+use crate::server::Server;
+use crate::session::clients::Client;
 
 /// The states before and after the batch of events that is being dispatched.
 #[derive(Clone, Copy)]

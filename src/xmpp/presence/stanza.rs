@@ -2,12 +2,14 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Jid;
+use hearth_state::State;
+use hearth_state::sessions::{Presence, Session, Show};
+use hearth_xml::ns;
+use hearth_xml::{Element, Limits};
+
 use super::add_avatar;
-use crate::base::jid::Jid;
-use crate::state::State;
-use crate::state::sessions::{Presence, Session, Show};
-use crate::xmpp::ns;
-use crate::xmpp::stream::{Element, Limits, StanzaCondition};
+use crate::stanza_error::StanzaCondition;
 
 /// Parses the client's own presence. `None` for an error stanza.
 pub fn read(stanza: &Element) -> Result<Option<Presence>, StanzaCondition> {

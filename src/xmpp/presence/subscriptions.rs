@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Jid};
+use hearth_state::rosters::SubscriptionStanza;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
 use super::stanza::{content, read_content};
-use crate::base::jid::{BareJid, Jid};
-use crate::state::rosters::SubscriptionStanza;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaText};
-use crate::xmpp::{blocking, ns};
+use crate::blocking;
+use crate::delivery::outbox::Outgoing;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The subscription stanza for a presence `type`, if it is one.
 pub fn stanza(kind: &str) -> Option<SubscriptionStanza> {

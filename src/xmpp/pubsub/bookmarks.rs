@@ -2,14 +2,16 @@
 
 use std::sync::atomic::Ordering;
 
+use hearth_service::pubsub::Reader;
+use hearth_state::State;
+use hearth_state::pubsub::{AccessModel, Fault, Host, Setting};
+use hearth_xml::ns;
+use hearth_xml::{Element, Limits};
+
 use super::{NodeRequest, errors};
-use crate::actions::pubsub::Reader;
-use crate::state::State;
-use crate::state::pubsub::{AccessModel, Fault, Host, Setting};
-use crate::xmpp::iq::Answer;
-use crate::xmpp::ns;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, Limits, StanzaCondition, StanzaError};
+use crate::iq::Answer;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The id of the only item.
 const CURRENT: &str = "current";

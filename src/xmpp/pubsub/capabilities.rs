@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hearth_service::pubsub::is_on;
+use hearth_service::rosters::visibility::watched;
+use hearth_xml::Element;
+use hearth_xml::ns;
 use sha1::{Digest, Sha1};
 use sha2::Sha256;
 
 use super::interests::{Gained, Names, Said};
 use super::notifications::{due, own_due};
-use crate::actions::pubsub::is_on;
-use crate::actions::visibility::watched;
-use crate::xmpp::caps::digested;
-use crate::xmpp::ns;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::Element;
+use crate::caps::digested;
+use crate::session::Session;
 
 /// The id prefix of a capabilities query. The rest of the id is the hash algorithm and the
 /// verification string.
@@ -108,7 +108,7 @@ fn is_proven(said: &str, text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::xmpp::caps::{identity, info, version};
+    use crate::caps::{identity, info, version};
 
     #[test]
     fn names_count_for_all_clients_only_if_the_digest_is_right() {

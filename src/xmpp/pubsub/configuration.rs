@@ -1,14 +1,16 @@
 //! Creating, configuring, purging and deleting nodes (XEP-0060 §8.1 to §8.5).
 
-use super::settings::{form, settings};
+use hearth_service::pubsub::access::may_create;
+use hearth_service::pubsub::config_form::{form, settings};
+use hearth_service::pubsub::vcard4::DEFAULT_ACCESS;
+use hearth_state::pubsub::{Address, Command, Config, Configuration, Creation, Host, Order};
+use hearth_xml::Element;
+use hearth_xml::forms::Submitted;
+use hearth_xml::ns;
+
 use super::{NAME_MAX, NodeRequest, new_name};
-use crate::actions::pubsub::access::may_create;
-use crate::actions::pubsub::vcard4::DEFAULT_ACCESS;
-use crate::state::pubsub::{Address, Command, Config, Configuration, Creation, Host, Order};
-use crate::xmpp::forms::Submitted;
-use crate::xmpp::iq::Answer;
-use crate::xmpp::ns;
-use crate::xmpp::stream::{Element, StanzaCondition};
+use crate::iq::Answer;
+use crate::stanza_error::StanzaCondition;
 
 impl NodeRequest<'_> {
     pub async fn create(&self) -> Answer {

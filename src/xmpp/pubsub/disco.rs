@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 
+use hearth_service::pubsub::config_form::facts;
+use hearth_state::State;
+use hearth_state::pubsub::{Address, Fault, Host, Node};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
 use super::readable;
-use super::settings::facts;
-use crate::state::State;
-use crate::state::pubsub::{Address, Fault, Host, Node};
-use crate::xmpp::caps::{identity, info};
-use crate::xmpp::pages::Wanted;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
-use crate::xmpp::{ns, pages};
+use crate::caps::{identity, info};
+use crate::rsm;
+use crate::rsm::Wanted;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 macro_rules! features {
     ($($name:literal)*) => { &[$(concat!("http://jabber.org/protocol/pubsub#", $name)),*] };
@@ -94,7 +97,7 @@ pub fn items(
     let is_part = wanted != Wanted::default() || nodes.len() == LISTED_MAX;
     let ends = nodes.first().zip(nodes.last());
     let ends = ends.map(|((first, _), (last, _))| (first.to_string(), last.to_string()));
-    let ends = is_part.then(|| pages::ends(ends));
+    let ends = is_part.then(|| rsm::ends(ends));
     let nodes = nodes.iter().map(|(name, node)| {
         let title = node.config.texts().title;
         let title = Some(title).filter(|title| !title.is_empty());

@@ -1,8 +1,11 @@
 //! Maps PubSub failures to the stanza errors of XEP-0060.
 
-use crate::state::pubsub::Fault;
-use crate::xmpp::ns;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError, StanzaErrorType};
+use hearth_service::pubsub::config_form::FormError;
+use hearth_state::pubsub::Fault;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
 
 /// An error with a PubSub-specific condition.
 pub fn error(condition: StanzaCondition, detail: &'static str) -> StanzaError {
@@ -45,5 +48,17 @@ impl From<Fault> for StanzaError {
             Fault::PayloadTooBig => error(StanzaCondition::NotAcceptable, "payload-too-big"),
         };
         said.with_text(fault.to_string())
+    }
+}
+
+impl From<FormError> for StanzaError {
+    fn from(invalid: FormError) -> Self {
+        match invalid {
+            FormError::BadValue => StanzaCondition::NotAcceptable.into(),
+            FormError::UnsupportedAccessModel => {
+                error(StanzaCondition::NotAcceptable, "unsupported-access-model")
+            }
+            FormError::PreconditionNotMet => Fault::PreconditionNotMet.into(),
+        }
     }
 }

@@ -7,11 +7,11 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use hearth_base::jid::BareJid;
+use hearth_state::pubsub::Item;
 use serde::{Deserialize, Serialize};
 
-use crate::base::jid::BareJid;
-use crate::state::pubsub::Item;
-use crate::xmpp::clients::Client;
+use crate::session::clients::Client;
 
 /// The maximum number of cached capability sets.
 const KNOWN_MAX: usize = 1000;
@@ -266,9 +266,10 @@ impl Interests {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 mod tests {
+    use hearth_base::clock::Timestamp;
+
     use super::*;
-    use crate::base::clock::Timestamp;
-    use crate::xmpp::clients::Clients;
+    use crate::session::clients::Clients;
 
     fn names(names: &[&str]) -> Names {
         names.iter().map(|name| Arc::from(*name)).collect()

@@ -2,15 +2,18 @@
 
 use std::sync::Arc;
 
-use super::settings::settings;
+use hearth_service::pubsub::config_form::settings;
+use hearth_state::pubsub::{Command, Item, NewItem, Node, Publication, Retraction, Setting};
+use hearth_xml::Element;
+use hearth_xml::forms::Submitted;
+use hearth_xml::ns;
+
 use super::vcard4::readable_node;
 use super::{NAME_MAX, NodeRequest, errors, new_name};
-use crate::state::pubsub::{Command, Item, NewItem, Node, Publication, Retraction, Setting};
-use crate::xmpp::forms::Submitted;
-use crate::xmpp::iq::Answer;
-use crate::xmpp::pages::Wanted;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
-use crate::xmpp::{ns, pages};
+use crate::iq::Answer;
+use crate::rsm;
+use crate::rsm::Wanted;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The maximum total payload size of a response, in bytes, unless a single payload is larger. The
 /// client can page through the rest.
@@ -52,7 +55,7 @@ impl NodeRequest<'_> {
     pub fn conditions(&self) -> Result<Vec<Setting>, StanzaError> {
         let options = self.payload.child("publish-options", ns::PUBSUB);
         let form = options.and_then(Submitted::within);
-        form.map_or_else(|| Ok(Vec::new()), |form| settings(form, true))
+        form.map_or_else(|| Ok(Vec::new()), |form| Ok(settings(form, true)?))
     }
 
     pub fn published(&self, id: Option<String>) -> Answer {
@@ -135,7 +138,7 @@ impl NodeRequest<'_> {
             |(first, last): (&Arc<Item>, &Arc<Item>)| (first.id.to_string(), last.id.to_string());
         let set = is_part.then(|| {
             let count = Element::new("count", ns::PAGES).with_text(all.len().to_string());
-            pages::ends(page.first().zip(page.last()).map(ids)).with_child(count)
+            rsm::ends(page.first().zip(page.last()).map(ids)).with_child(count)
         });
         Ok((page, set))
     }

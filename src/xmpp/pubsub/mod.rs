@@ -8,33 +8,33 @@ mod bookmarks;
 mod capabilities;
 mod configuration;
 mod disco;
+mod dispatch;
 mod errors;
 mod interests;
-mod items;
-mod notices;
+pub(crate) mod items;
 mod notifications;
-mod people;
+mod subscribers;
 mod vcard4;
 
 use std::sync::Arc;
 
-use super::iq::Answer;
-use super::messages::Fate;
-use super::ns;
-use super::session::Session;
-use super::stream::{Element, StanzaCondition, StanzaError};
-use crate::actions::pubsub::access::{admit, is_administrator, service};
-use crate::actions::pubsub::settings;
-use crate::base::ids;
-use crate::base::jid::Jid;
-use crate::state::State;
-use crate::state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
-use crate::state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
-
 pub use disco::{FEATURES, OF_ACCOUNTS, items, node_info};
+use hearth_base::ids;
+use hearth_base::jid::Jid;
+use hearth_service::pubsub::access::{admit, is_administrator, service};
+use hearth_state::State;
+use hearth_state::pubsub::config::{AVATAR_DATA, AVATAR_METADATA, BOOKMARKS};
+use hearth_state::pubsub::{Actor, Address, Affiliation, Fault, Host, Node};
+use hearth_xml::Element;
+use hearth_xml::ns;
 pub use interests::{Interest, Interests};
 pub use notifications::{Notification, due};
 pub use vcard4::answer_iq as answer_vcard4;
+
+use super::delivery::messages::Fate;
+use super::iq::Answer;
+use super::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// The maximum length of a node name or item id, in bytes.
 const NAME_MAX: usize = 1023;
@@ -57,7 +57,7 @@ pub async fn take(session: &Session, message: &Element) -> Option<Fate> {
         Some(Ok(to)) if is_service(session, &to) => Host::Service,
         _ => return None,
     };
-    let decided = people::decide(session, host, message).await;
+    let decided = subscribers::decide(session, host, message).await;
     let answer = match decided {
         Ok(false) => return None,
         Ok(true) => None,

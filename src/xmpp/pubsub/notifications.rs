@@ -2,23 +2,24 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
+use hearth_service::Service;
+use hearth_service::pubsub::access::admit;
+use hearth_service::pubsub::vcard4;
+use hearth_service::rosters::visibility::is_granted;
+use hearth_state::State;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::{Address, Host, Item, Node, SendLast};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
+
 use super::bookmarks;
 use super::interests::Gained;
 use super::items;
 use super::vcard4::readable_node;
-use crate::actions::Service;
-use crate::actions::pubsub::access::admit;
-use crate::actions::pubsub::vcard4;
-use crate::actions::visibility::is_granted;
-use crate::base::jid::{BareJid, Domain, Jid, Localpart};
-use crate::state::State;
-use crate::state::blocks::StanzaKind;
-use crate::state::pubsub::config::BOOKMARKS;
-use crate::state::pubsub::{Address, Host, Item, Node, SendLast};
-use crate::xmpp::ns;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, StanzaText, StreamCondition, StreamError};
+use crate::delivery::outbox::Outgoing;
+use crate::session::Session;
 
 /// A notification that is serialized when it reaches the front of the queue. Its payload is not
 /// loaded until then.

@@ -2,22 +2,24 @@
 
 use std::sync::Arc;
 
+use hearth_base::jid::Localpart;
+use hearth_service::ServiceError;
+use hearth_service::pubsub::vcard4::{self, ITEM_ID, NODE};
+use hearth_service::users::vcards::OWN_MAX;
+use hearth_state::pubsub::{Address, Fault, Host, NewItem, News, Node, Notice, Setting};
+use hearth_state::{Event, State};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
 use super::interests::Listener;
 use super::notifications::{Notification, Told, message};
 use super::{NodeRequest, check_readable, errors};
-use crate::actions::ServiceError;
-use crate::actions::pubsub::vcard4::{self, ITEM_ID, NODE};
-use crate::actions::vcards::OWN_MAX;
-use crate::base::jid::Localpart;
-use crate::state::pubsub::{Address, Fault, Host, NewItem, News, Node, Notice, Setting};
-use crate::state::{Event, State};
-use crate::xmpp::iq::Answer;
-use crate::xmpp::ns;
-use crate::xmpp::outbox::Outgoing;
-use crate::xmpp::rosters::PushId;
-use crate::xmpp::server::Server;
-use crate::xmpp::session::Session;
-use crate::xmpp::stream::{Element, StanzaCondition, StanzaError};
+use crate::delivery::outbox::Outgoing;
+use crate::iq::Answer;
+use crate::roster::PushId;
+use crate::server::Server;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
 
 /// Handles the IQ protocol, which XEP-0292 had before version 0.12.
 pub async fn answer_iq(session: &Session, host: Host, vcard: &Element, is_set: bool) -> Answer {

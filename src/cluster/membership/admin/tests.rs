@@ -5,13 +5,13 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use hearth_raft::PeerAddresses;
+use hearth_transport::cluster::HeartbeatRequest;
 use tokio::sync::Semaphore;
 
 use super::*;
-use crate::cluster::membership::heartbeats::Heartbeat;
-use crate::cluster::raft_group::{HeartbeatError, RaftCallError, RaftClient, RaftStatus};
-use crate::raft::PeerAddresses;
-use crate::wire::cluster::HeartbeatRequest;
+use crate::membership::heartbeats::Heartbeat;
+use crate::raft_group::{HeartbeatError, RaftCallError, RaftClient, RaftStatus};
 
 const ME: NodeId = 1;
 /// The index of every no-op entry.

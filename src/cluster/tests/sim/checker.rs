@@ -5,13 +5,13 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
+use hearth_state::nodes::Command as Nodes;
+use hearth_state::{Command, LogEntry, Outcome, Reply, RequestId, State, properties};
 use openraft::EntryPayload;
 use uuid::Uuid;
 
 use super::net::Net;
 use super::types::{Entry, LogId, now};
-use crate::state::nodes::Command as Nodes;
-use crate::state::{Command, LogEntry, Outcome, Reply, RequestId, State, properties};
 
 /// The number of entries between checksums. A checksum reads the whole state.
 const SUMMED: u64 = 128;

@@ -3,6 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{Domain, Jid, Localpart};
+use hearth_base::secrets::Verifier;
+use hearth_state::sessions::NewSession;
+use hearth_state::users::NewUser;
+use hearth_state::{
+    Authority, Command, Outcome, Proposal, Refusal, RequestId, State, nodes, properties, sessions,
+    users,
+};
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 
@@ -11,17 +20,8 @@ use super::net::Net;
 use super::rng::Rng;
 use super::server::Server;
 use super::types::now;
-use crate::base::clock::Timestamp;
-use crate::base::jid::{Domain, Jid, Localpart};
-use crate::base::secrets::Verifier;
-use crate::cluster::Unavailable;
-use crate::cluster::raft_group::RaftMember;
-use crate::state::sessions::NewSession;
-use crate::state::users::NewUser;
-use crate::state::{
-    Authority, Command, Outcome, Proposal, Refusal, RequestId, State, nodes, properties, sessions,
-    users,
-};
+use crate::Unavailable;
+use crate::raft_group::RaftMember;
 
 /// How long a client waits for one response.
 const PATIENCE: Duration = Duration::from_secs(5);

@@ -4,6 +4,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_raft::{Address, NodeId, PeerAddresses};
 use openraft::errors::{RPCError, RaftError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::impls::BasicNode;
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
@@ -16,7 +17,6 @@ use super::machine::Records;
 use super::net::Net;
 use super::server::Server;
 use super::types::{Types, Vote};
-use crate::raft::{Address, NodeId, PeerAddresses};
 
 type Error = RPCError<Types>;
 

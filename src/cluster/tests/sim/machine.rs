@@ -5,6 +5,9 @@ use std::io;
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt};
+use hearth_actors::Views;
+use hearth_raft::Progress;
+use hearth_state::{LogEntry, Reply, State};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, Snapshot};
 
@@ -12,9 +15,6 @@ use super::checker::Checker;
 use super::disk::LogStore;
 use super::flag::Flag;
 use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, Types};
-use crate::actors::Views;
-use crate::raft::Progress;
-use crate::state::{LogEntry, Reply, State};
 
 /// All records of a state.
 pub type Records = Arc<Vec<(u8, Vec<u8>)>>;

@@ -8,7 +8,7 @@ use openraft_rt_sim::SimRuntime;
 use super::net::Faults;
 use super::types::now;
 use super::world::World;
-use crate::cluster::raft_group::RaftClient;
+use crate::raft_group::RaftClient;
 
 /// How long a fault lasts, in milliseconds.
 const TROUBLE: std::ops::Range<u64> = 300..13_000;

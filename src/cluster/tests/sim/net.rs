@@ -7,6 +7,7 @@ use std::future::{self, Future};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use hearth_raft::NodeId;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use tokio::sync::oneshot;
@@ -14,7 +15,6 @@ use uuid::Uuid;
 
 use super::rng::Rng;
 use super::server::Server;
-use crate::raft::NodeId;
 
 /// The latency of a message, in milliseconds.
 const TRAVEL: std::ops::Range<u64> = 0..2;

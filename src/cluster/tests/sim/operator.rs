@@ -3,14 +3,14 @@
 
 use std::sync::Arc;
 
+use hearth_raft::NodeId;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 
 use super::server::Server;
 use super::world::World;
-use crate::cluster::membership::admin::AdminError;
-use crate::cluster::raft_group::RaftClient;
-use crate::raft::NodeId;
+use crate::membership::admin::AdminError;
+use crate::raft_group::RaftClient;
 
 /// The pause before the operator tries again, in milliseconds.
 const PAUSE: std::ops::Range<u64> = 100..1500;
@@ -55,9 +55,7 @@ async fn remove_node(world: &World, node: NodeId) -> bool {
         let leaders: Vec<_> = world.net.all().into_iter().filter(leads).collect();
         if !leaders.is_empty() {
             let server = world.rng.pick(&leaders);
-            world
-                .checker
-                .trace(format!("removing node {node}"));
+            world.checker.trace(format!("removing node {node}"));
             match server.remove_node(node).await {
                 Some(Ok(())) => {
                     world.checker.count("removals");

@@ -7,6 +7,11 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hearth_actors::Views;
+use hearth_raft::{
+    Address, ElectionHints, NodeId, Payload, PeerAddresses, Progress, member_addresses,
+};
+use hearth_transport::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
 use openraft::async_runtime::WatchReceiver;
 use openraft::impls::BasicNode;
 use openraft::raft::TransferLeaderRequest;
@@ -20,20 +25,15 @@ use super::flag::Flag;
 use super::net::Net;
 use super::server::Server;
 use super::types::{Raft, now};
-use crate::actors::Views;
-use crate::cluster::liveness::failover::{Suspicion, answer_ping, answer_suspects};
-use crate::cluster::local_node::LocalNode;
-use crate::cluster::membership::heartbeats::{HeartbeatTable, receive_heartbeat};
-use crate::cluster::raft_group::GroupMember;
-use crate::cluster::raft_group::{
+use crate::liveness::failover::{Suspicion, answer_ping, answer_suspects};
+use crate::local_node::LocalNode;
+use crate::membership::heartbeats::{HeartbeatTable, receive_heartbeat};
+use crate::raft_group::GroupMember;
+use crate::raft_group::{
     HeartbeatError, MembershipChange, RaftCallError, RaftCandidate, RaftClient, RaftMember,
     RaftStatus, call_error, confirmed, heard_on,
 };
-use crate::cluster::rpc::batching::CoalescedQuery;
-use crate::raft::{
-    Address, ElectionHints, NodeId, Payload, PeerAddresses, Progress, member_addresses,
-};
-use crate::wire::cluster::{HeartbeatRequest, JoinRequest, JoinResponse};
+use crate::rpc::batching::CoalescedQuery;
 
 /// The maximum wait in [`RaftClient::backoff`].
 const BACKOFF: Duration = Duration::from_millis(25);

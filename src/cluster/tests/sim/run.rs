@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_base::formats;
+use hearth_state::{Command, properties};
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 
@@ -14,10 +16,8 @@ use super::server::{Server, Setup};
 use super::types::now;
 use super::world::World;
 use super::{nemesis, operator};
-use crate::base::formats;
-use crate::cluster::membership::plan::{Timeouts, VOTERS};
-use crate::cluster::raft_group::{RaftClient, RaftMember};
-use crate::state::{Command, properties};
+use crate::membership::plan::{Timeouts, VOTERS};
+use crate::raft_group::{RaftClient, RaftMember};
 
 /// How long the cluster may take to recover after the last fault.
 const RECOVERY: Duration = Duration::from_secs(90);
@@ -196,7 +196,9 @@ async fn recover(world: &World, hosts: usize) {
             return;
         }
         if now() > until {
-            return world.checker.report(format!("the cluster did not recover: {why}"));
+            return world
+                .checker
+                .report(format!("the cluster did not recover: {why}"));
         }
         SimRuntime::sleep(Duration::from_millis(200)).await;
     }

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hearth_raft::{FOUNDER, NodeId};
+use hearth_transport::cluster::{JoinRequest, JoinResponse};
 use openraft::{AsyncRuntime, Config, SnapshotPolicy};
 use openraft_rt_sim::SimRuntime;
 
@@ -11,17 +13,15 @@ use super::link::Links;
 use super::machine::{Machine, Parts};
 use super::process::{CLUSTER, Process};
 use super::types::Raft;
-use crate::cluster::liveness::announcement::Announcer;
-use crate::cluster::liveness::failover::FastFailover;
-use crate::cluster::liveness::heartbeat::HeartbeatSender;
-use crate::cluster::liveness::shutdown::GracefulShutdown;
-use crate::cluster::membership::admin::{AdminError, MembershipAdmin};
-use crate::cluster::membership::plan::Timeouts;
-use crate::cluster::membership::reconciler::Reconciler;
-use crate::cluster::raft_group::{RaftClient, RaftMember};
-use crate::cluster::{Proposer, Reads};
-use crate::raft::{FOUNDER, NodeId};
-use crate::wire::cluster::{JoinRequest, JoinResponse};
+use crate::liveness::announcement::Announcer;
+use crate::liveness::failover::FastFailover;
+use crate::liveness::heartbeat::HeartbeatSender;
+use crate::liveness::shutdown::GracefulShutdown;
+use crate::membership::admin::{AdminError, MembershipAdmin};
+use crate::membership::plan::Timeouts;
+use crate::membership::reconciler::Reconciler;
+use crate::raft_group::{RaftClient, RaftMember};
+use crate::{Proposer, Reads};
 
 /// The seeds that a node contacts when it knows no other address.
 const SEEDS: [&str; 3] = ["h0", "h1", "h2"];
@@ -52,7 +52,7 @@ pub struct Setup {
 impl Setup {
     /// The production settings, except that snapshots are triggered by entry count.
     fn raft(&self) -> Config {
-        let config = crate::raft::settings(&CLUSTER.to_string()).unwrap();
+        let config = hearth_raft::settings(&CLUSTER.to_string()).unwrap();
         Config {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after),
             max_in_snapshot_log_to_keep: self.kept,
@@ -144,7 +144,7 @@ impl Server {
     }
 
     /// Creates the cluster, unless it exists.
-    pub async fn found(&self, address: crate::raft::Address) {
+    pub async fn found(&self, address: hearth_raft::Address) {
         let first = std::collections::BTreeMap::from([(FOUNDER, address.node())]);
         let _ = self.process.raft().initialize(first).await; // fails if already initialized
     }

@@ -1,12 +1,12 @@
 //! The production Raft types, on the simulated runtime.
 
-use openraft_rt_sim::{SimInstant, SimRuntime};
 use std::time::Duration;
 
+use hearth_raft::Payload;
 use openraft::async_runtime::Instant;
+use openraft_rt_sim::{SimInstant, SimRuntime};
 
 use super::machine::Machine;
-use crate::raft::Payload;
 
 openraft::declare_raft_types!(
     /// See [`crate::raft::TypeConfig`].

@@ -3,6 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use hearth_base::formats;
+use hearth_raft::{Address, FOUNDER, NodeId};
+use hearth_transport::cluster::{JoinRequest, join_response};
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use uuid::Uuid;
@@ -13,10 +16,7 @@ use super::net::Net;
 use super::process::Process;
 use super::rng::Rng;
 use super::server::{Server, Setup};
-use crate::base::formats;
-use crate::cluster::local_node::LocalNode;
-use crate::raft::{Address, FOUNDER, NodeId};
-use crate::wire::cluster::{JoinRequest, join_response};
+use crate::local_node::LocalNode;
 
 /// The delay before a node retries a join request.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -1,7 +1,7 @@
 //! Parses JSON into a small tree that keeps byte offsets and the spelling of numbers: `12.50` sent
 //! for a string is the string `12.50`. Tokens are decoded by serde_json.
 
-use crate::rest::entities::read::{FieldError, Limits};
+use crate::entities::read::{FieldError, Limits};
 
 /// A value and where it begins.
 #[derive(Debug)]

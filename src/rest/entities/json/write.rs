@@ -2,7 +2,7 @@
 
 use std::fmt::{Display, Write};
 
-use crate::rest::entities::escape::{Special, append, special};
+use crate::entities::escape::{Special, append, special};
 
 /// A growing JSON text.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@
 //! response differed.
 
 use super::{json, xml};
-use crate::rest::entities::*;
+use crate::entities::*;
 
 const CASES: &str = include_str!("acceptance.txt");
 

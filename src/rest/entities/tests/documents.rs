@@ -1,9 +1,9 @@
 //! Tests of whole bodies: well-formedness, limits, and the positions in error messages.
 
 use super::{json, text, texts, xml};
-use crate::rest::affiliations;
-use crate::rest::entities::*;
-use crate::rest::request::Answer;
+use crate::entities::*;
+use crate::handlers::affiliations;
+use crate::request::Answer;
 
 fn body(found: &str) -> Message {
     Message { body: text(found) }

@@ -11,7 +11,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use super::{golden_rooms, text, texts};
-use crate::rest::entities::*;
+use crate::entities::*;
 
 pub const SPECIAL: &str = "q\" a' <b> & é中 \u{1F600} tab\tnl\ncr\r end";
 
@@ -79,7 +79,7 @@ impl Goldens {
 }
 
 fn folder() -> PathBuf {
-    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src/rest/entities/tests/golden")
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("entities/tests/golden")
 }
 
 fn show(bytes: Vec<u8>) -> String {

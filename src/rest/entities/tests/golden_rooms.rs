@@ -2,7 +2,7 @@
 
 use super::golden::{Goldens, SPECIAL};
 use super::{text, texts};
-use crate::rest::entities::*;
+use crate::entities::*;
 
 pub fn all(goldens: &mut Goldens) {
     services(goldens);

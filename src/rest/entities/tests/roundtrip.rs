@@ -7,7 +7,7 @@ use proptest::collection::vec;
 use proptest::option::of;
 use proptest::prelude::*;
 
-use crate::rest::entities::*;
+use crate::entities::*;
 
 /// Text that XML can hold.
 fn text() -> impl Strategy<Value = String> {

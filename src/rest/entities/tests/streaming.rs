@@ -1,7 +1,7 @@
 //! A list written item by item is the same bytes as the whole list at once.
 
 use super::text;
-use crate::rest::entities::*;
+use crate::entities::*;
 
 fn streamed<L: List>(items: &[L::Item<'_>], format: Format) -> Vec<u8> {
     let mut writer = ListWriter::<L>::new(format);

@@ -1,6 +1,6 @@
 //! vCards are validated but not modified.
 
-use crate::rest::entities::{Limits, vcard};
+use crate::entities::{Limits, vcard};
 
 fn read(document: &str) -> Option<String> {
     vcard::read(document.as_bytes(), &Limits::default()).ok()

@@ -1,7 +1,7 @@
 //! Tests of the exact output for escapes and dates.
 
 use super::text;
-use crate::rest::entities::*;
+use crate::entities::*;
 
 fn written(value: &str, format: Format) -> String {
     let property = Property {

@@ -3,15 +3,15 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use hearth_base::xml::is_allowed;
 use quick_xml::XmlVersion;
 use quick_xml::escape::resolve_predefined_entity;
 use quick_xml::events::{BytesRef, BytesStart, Event};
 use quick_xml::name::{Namespace, ResolveResult};
 use quick_xml::reader::NsReader;
 
-use crate::base::xml::is_allowed;
-use crate::rest::entities::encoding;
-use crate::rest::entities::read::{BadBody, FieldError, Limits};
+use crate::entities::encoding;
+use crate::entities::read::{BadBody, FieldError, Limits};
 
 /// An element with its attributes, text and children.
 #[derive(Debug, Default)]

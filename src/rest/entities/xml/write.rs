@@ -1,7 +1,8 @@
 //! Writes XML with the same formatting and escapes as Openfire.
 
-use crate::base::xml::is_allowed;
-use crate::rest::entities::escape::{Special, append, special};
+use hearth_base::xml::is_allowed;
+
+use crate::entities::escape::{Special, append, special};
 
 /// What every document starts with, directly followed by the root element.
 const PROLOG: &str = r#"<?xml version="1.0" encoding="UTF-8" standalone="yes"?>"#;

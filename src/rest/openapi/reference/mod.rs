@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
-use crate::rest::routes::Base;
+use crate::routes::Base;
 
 /// The content under one heading.
 #[derive(Debug, Default)]

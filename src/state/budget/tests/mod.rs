@@ -5,15 +5,15 @@ mod maximal;
 
 use std::sync::Arc;
 
+use hearth_base::jid::{BareJid, Domain, Jid, Resource};
 use uuid::Uuid;
 
 use super::{Budget, Cost, Resource as Exceeded, affordable_messages};
-use crate::base::jid::{BareJid, Domain, Jid, Resource};
-use crate::state::affiliations::Affiliation;
-use crate::state::cleanups::{self, SLICE};
-use crate::state::rooms::{Change, NewRank, RoomEvent, UserOrGroup};
-use crate::state::tests::{World, arbitrary, name, writing};
-use crate::state::{
+use crate::affiliations::Affiliation;
+use crate::cleanups::{self, SLICE};
+use crate::rooms::{Change, NewRank, RoomEvent, UserOrGroup};
+use crate::testing::{World, arbitrary, name, writing};
+use crate::{
     Applied, Command, Event, LogEntry, Refusal, Reply, State, blocks, encoding, groups, jobs,
     messages, private, pubsub, rooms, rosters, sessions, users,
 };
@@ -374,7 +374,7 @@ fn a_job_continues_in_the_next_entry_when_its_lines_are_expensive() {
 fn begin_job() -> Command {
     Command::from(jobs::Command::Begin(jobs::Beginning {
         by: "admin".into(),
-        authority: crate::state::Authority::Full,
+        authority: crate::Authority::Full,
         stops_at_failure: false,
     }))
 }

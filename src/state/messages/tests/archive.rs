@@ -57,7 +57,7 @@ fn an_archive_keeps_its_owner() {
     world.rename("bob", "zoe");
     assert!(has_messages(&world, "zoe") && !has_messages(&world, "bob"));
     world.apply(users::Command::Delete(name("zoe")));
-    world.apply(crate::state::tests::arbitrary::create("zoe"));
+    world.apply(crate::testing::arbitrary::create("zoe"));
     let ann = open(&mut world, "ann@example.org/other");
     send(&mut world, ann, vec![chat(1, "zoe@example.org")]);
     assert!(!has_messages(&world, "zoe"), "the new account has its own");

@@ -184,7 +184,7 @@ fn what_a_client_has_missed_never_goes_to_a_new_account_of_the_same_name() {
             1 => world.rename("bob", "zoe"),
             _ => drop(world.apply(users::Command::Delete(name("bob")))),
         }
-        world.apply(crate::state::tests::arbitrary::create("bob"));
+        world.apply(crate::testing::arbitrary::create("bob"));
         let messages = &world.state.messages;
         assert_eq!((messages.waiting("bob"), messages.unread("bob")), (0, None));
         assert_eq!(messages.waiting("zoe"), 1);

@@ -1,7 +1,7 @@
 //! Tests of which changes in a room are announced to occupants.
 
 use super::*;
-use crate::state::{Ledger, pubsub};
+use crate::{Ledger, pubsub};
 
 /// The room `tea`, owned by `ann`, with these occupants.
 fn with_people(people: &[&str]) -> Lobby {

@@ -1,7 +1,7 @@
 //! Tests of joining, messaging, moderation and leaving.
 
 use super::*;
-use crate::state::messages::Place;
+use crate::messages::Place;
 
 #[test]
 fn only_a_new_subject_is_an_event() {
@@ -234,7 +234,7 @@ fn passwords_are_not_printed() {
 
 proptest::proptest! {
     #[test]
-    fn no_sequence_of_commands_breaks_an_index(commands in proptest::collection::vec(super::super::arbitrary::command(), 1..40)) {
+    fn no_sequence_of_commands_breaks_an_index(commands in proptest::collection::vec(crate::rooms::arbitrary::command(), 1..40)) {
         let mut lobby = Lobby::new();
         for command in commands {
             let _ = lobby.execute(command);
@@ -255,7 +255,11 @@ fn others_learn_only_of_lost_occupants_who_stay_away() {
         reason: sessions::EndReason::NodeGone,
     };
     assert_eq!(lobby.on_effect(lost).events, []);
-    assert_eq!(lobby.tea().iter().count(), 1, "lost occupants are not listed");
+    assert_eq!(
+        lobby.tea().iter().count(),
+        1,
+        "lost occupants are not listed"
+    );
     let since = lobby.rooms().lost_since().unwrap();
     // The nickname of a lost occupant stays reserved.
     let taken = Refusal::NicknameTaken("eve".into());

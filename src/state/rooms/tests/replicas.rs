@@ -83,7 +83,7 @@ fn check_nicknames(rooms: &Rooms) {
 }
 
 proptest! {
-    #![proptest_config(crate::state::tests::arbitrary::config(256))]
+    #![proptest_config(crate::testing::arbitrary::config(256))]
 
     #[test]
     fn replicas_agree_whatever_happens_in_a_room(steps in prop::collection::vec(step(), 1..60), cut in 0_usize..60) {

@@ -1,10 +1,11 @@
 //! Sized commands for users and their data: groups, rosters, block lists, vCards and private XML.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::secrets::Verifier;
+
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::secrets::Verifier;
-use crate::state::rights::Rights;
-use crate::state::vcards;
+use crate::permissions::Rights;
+use crate::vcards;
 
 pub(super) fn setup(input: Input) -> Vec<Command> {
     let blocked = (ONLINE..ONLINE + input.count).map(client).collect();
@@ -24,7 +25,7 @@ pub(super) fn builders() -> Vec<Builder> {
     [user_builders(), group_builders(), data_builders()].concat()
 }
 
-fn numbered(prefix: &str, number: usize) -> crate::base::jid::Localpart {
+fn numbered(prefix: &str, number: usize) -> hearth_base::jid::Localpart {
     name(&format!("{prefix}{number}"))
 }
 

@@ -1,7 +1,8 @@
 //! Sized commands for messages, sessions and rooms.
 
+use hearth_base::clock::Timestamp;
+
 use super::*;
-use crate::base::clock::Timestamp;
 
 pub(super) fn setup(input: Input) -> Vec<Command> {
     let settings = rooms::Settings {

@@ -99,7 +99,7 @@ fn removals() -> Vec<Builder> {
     }
     vec![
         |_| users::Command::Delete(name("u0")).into(),
-        |_| crate::state::lockouts::Command::Lock(name("u0")).into(),
+        |_| crate::lockouts::Command::Lock(name("u0")).into(),
         |input| pubsub::Command::Purge(order(input)).into(),
         |input| pubsub::Command::Delete(order(input)).into(),
         |Input { serial, .. }| {
@@ -116,11 +116,11 @@ fn removals() -> Vec<Builder> {
         },
         |_| {
             let (node, incarnation) = (NODE, 1);
-            crate::state::nodes::Command::Down { node, incarnation }.into()
+            crate::nodes::Command::Down { node, incarnation }.into()
         },
         // A restart ends the sessions of the node's last run.
         |_| {
-            Command::from(crate::state::nodes::Command::Up {
+            Command::from(crate::nodes::Command::Up {
                 node: NODE,
                 host: "h".repeat(253),
                 address: None,

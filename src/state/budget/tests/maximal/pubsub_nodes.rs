@@ -1,7 +1,8 @@
 //! Sized commands for PubSub.
 
+use hearth_base::clock::Timestamp;
+
 use super::*;
-use crate::base::clock::Timestamp;
 
 pub(super) fn setup(input: Input) -> Vec<Command> {
     let all_items = pubsub::Configuration {

@@ -1,9 +1,10 @@
 //! Sized commands for properties, chat services, API keys, webhooks, jobs, devices and files.
 
+use hearth_base::clock::Timestamp;
+use hearth_base::position::{Life, Position};
+
 use super::*;
-use crate::base::clock::Timestamp;
-use crate::base::position::{Life, Position};
-use crate::state::{Authority, devices, files, keys, properties, services, webhooks};
+use crate::{Authority, devices, files, keys, properties, services, webhooks};
 
 /// The ID of a job or webhook is the index of the log entry that creates it.
 const JOB: u64 = CROWD_ENTRIES + 1;
@@ -63,7 +64,7 @@ fn position() -> Position {
 fn webhook(input: Input) -> webhooks::Settings {
     webhooks::Settings {
         url: input.text(),
-        kinds: input.list(|_| crate::state::changes::Kind::Users),
+        kinds: input.list(|_| crate::changes::Kind::Users),
         authorization: Some(webhooks::Authorization(input.text())),
     }
 }

@@ -1,0 +1,113 @@
+//! The configuration of a node, one struct for each section.
+//!
+//! Every key has a default, so an empty file is valid. `hearth.example.toml` shows all of them.
+//! Settings that all nodes share are system properties in the replicated state instead.
+
+mod cluster;
+mod console;
+mod directory;
+mod files;
+mod hashing;
+mod limits;
+mod load;
+mod log;
+mod metrics;
+mod proxies;
+mod rest;
+mod store;
+#[cfg(test)]
+mod tests;
+mod throttle;
+mod userservice;
+mod validate;
+mod webhooks;
+mod xmpp;
+
+use std::path::PathBuf;
+
+pub use cluster::Cluster;
+pub use console::Console;
+pub use directory::Directory;
+pub use files::Files;
+pub use hashing::Hashing;
+pub use limits::Limits;
+pub use load::ConfigError;
+pub use log::{Log, LogFormat};
+pub use metrics::Metrics;
+pub use proxies::Proxies;
+pub use rest::Rest;
+use serde::{Deserialize, Deserializer, Serialize};
+pub use store::Store;
+pub use throttle::Throttle;
+pub use userservice::UserService;
+pub use webhooks::Webhooks;
+pub use xmpp::Xmpp;
+
+use crate::jid::Domain;
+
+/// The annotated example file: every key with its default.
+pub const EXAMPLE: &str = include_str!("hearth.example.toml");
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Config {
+    /// The data directory. Only one process at a time may use it.
+    pub data_dir: PathBuf,
+    /// The XMPP domain, for the first start. Absent: the stored domain, else `localhost`.
+    #[serde(
+        deserialize_with = "prepared_domain",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub domain: Option<Domain>,
+    pub rest: Rest,
+    pub xmpp: Xmpp,
+    pub files: Files,
+    pub limits: Limits,
+    pub throttle: Throttle,
+    pub proxies: Proxies,
+    pub userservice: UserService,
+    pub console: Console,
+    pub cluster: Cluster,
+    pub store: Store,
+    pub hashing: Hashing,
+    pub directory: Directory,
+    pub log: Log,
+    pub metrics: Metrics,
+    pub webhooks: Webhooks,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Self {
+            data_dir: PathBuf::from("./data"),
+            domain: None,
+            rest: Rest::default(),
+            xmpp: Xmpp::default(),
+            files: Files::default(),
+            limits: Limits::default(),
+            throttle: Throttle::default(),
+            proxies: Proxies::default(),
+            userservice: UserService::default(),
+            console: Console::default(),
+            cluster: Cluster::default(),
+            store: Store::default(),
+            hashing: Hashing::default(),
+            directory: Directory::default(),
+            log: Log::default(),
+            metrics: Metrics::default(),
+            webhooks: Webhooks::default(),
+        }
+    }
+}
+
+fn prepared_domain<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Domain>, D::Error> {
+    let text = String::deserialize(from)?;
+    Domain::parse(&text)
+        .map(Some)
+        .map_err(serde::de::Error::custom)
+}
+
+/// How many CPUs this process may use; at least 1.
+pub fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
+}

@@ -1,0 +1,132 @@
+//! Metrics of XMPP clients.
+
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+
+use super::{Counter, Page};
+use crate::clock::Timestamp;
+
+/// Stanzas from clients with a session.
+pub static STANZAS_IN: Counter = Counter::new();
+/// Stanzas to clients with a session.
+pub static STANZAS_OUT: Counter = Counter::new();
+/// Sessions that ended because the client did not read.
+pub static OUTBOXES_DROPPED: Counter = Counter::new();
+/// Connections that were closed at once because of a limit.
+pub static REFUSED: Counter = Counter::new();
+/// Bytes of files uploaded by clients.
+pub static FILES_RECEIVED: Counter = Counter::new();
+/// Bytes of files downloaded by clients.
+pub static FILES_SENT: Counter = Counter::new();
+/// When the certificate presented to clients expires.
+pub static CERTIFICATE_END: End = End(AtomicI64::new(0));
+pub static LOGINS: Logins = Logins([const { Counter::new() }; RESULTS.len()]);
+
+/// The results of logins. The last one stands for all others.
+const RESULTS: [&str; 5] = [
+    "success",
+    "not-authorized",
+    "account-disabled",
+    "temporary-auth-failure",
+    "other",
+];
+
+/// An optional expiry time.
+#[derive(Debug)]
+pub struct End(AtomicI64);
+
+impl End {
+    pub fn set(&self, end: Option<Timestamp>) {
+        self.0.store(end.unwrap_or_default().0, Ordering::Relaxed);
+    }
+
+    pub fn get(&self) -> Option<Timestamp> {
+        Some(Timestamp(self.0.load(Ordering::Relaxed))).filter(|end| *end != Timestamp::default())
+    }
+}
+
+#[derive(Debug)]
+pub struct Logins([Counter; RESULTS.len()]);
+
+impl Logins {
+    /// Counts a login: `success`, or the error condition.
+    pub fn count(&self, result: &str) {
+        let other = RESULTS.len() - 1;
+        let at = RESULTS.iter().position(|one| *one == result);
+        self.0[at.unwrap_or(other)].add(1);
+    }
+}
+
+/// The transport that a client is connected over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Way {
+    StartTls,
+    Tls,
+    WebSocket,
+}
+
+impl Way {
+    const ALL: [Self; 3] = [Self::StartTls, Self::Tls, Self::WebSocket];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::StartTls => "starttls",
+            Self::Tls => "tls",
+            Self::WebSocket => "websocket",
+        }
+    }
+
+    /// Counts a session until the guard is dropped.
+    pub fn count(self) -> Counted {
+        SESSIONS[self as usize].fetch_add(1, Ordering::Relaxed);
+        Counted(self)
+    }
+}
+
+static SESSIONS: [AtomicU64; Way::ALL.len()] = [const { AtomicU64::new(0) }; Way::ALL.len()];
+
+#[derive(Debug)]
+pub struct Counted(Way);
+
+impl Drop for Counted {
+    fn drop(&mut self) {
+        SESSIONS[self.0 as usize].fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+pub(super) fn write(page: &mut Page) {
+    for way in Way::ALL {
+        let sessions = SESSIONS[way as usize].load(Ordering::Relaxed);
+        page.count(
+            "hearth_xmpp_sessions",
+            &[("transport", way.name())],
+            sessions,
+        );
+    }
+    for (result, count) in RESULTS.iter().zip(&LOGINS.0) {
+        page.count(
+            "hearth_xmpp_logins_total",
+            &[("result", result)],
+            count.get(),
+        );
+    }
+    page.count("hearth_xmpp_stanzas_received_total", &[], STANZAS_IN.get());
+    page.count("hearth_xmpp_stanzas_sent_total", &[], STANZAS_OUT.get());
+    page.count(
+        "hearth_xmpp_outboxes_dropped_total",
+        &[],
+        OUTBOXES_DROPPED.get(),
+    );
+    page.count("hearth_xmpp_connections_refused_total", &[], REFUSED.get());
+    let files = [("received", &FILES_RECEIVED), ("sent", &FILES_SENT)];
+    for (direction, bytes) in files {
+        page.count(
+            "hearth_file_bytes_total",
+            &[("direction", direction)],
+            bytes.get(),
+        );
+    }
+    if let Some(end) = CERTIFICATE_END.get() {
+        let seconds = u64::try_from(end.seconds()).unwrap_or_default();
+        page.count("hearth_xmpp_certificate_end_time_seconds", &[], seconds);
+    }
+}

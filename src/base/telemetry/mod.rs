@@ -1,0 +1,187 @@
+//! Sets up logging: human-readable lines on a terminal, JSON elsewhere.
+//!
+//! Secrets are masked by their own types, so they cannot reach the log.
+
+pub mod health;
+pub mod journal;
+pub mod metrics;
+mod rate_limit;
+pub mod recent;
+
+use std::io::IsTerminal;
+
+pub use rate_limit::LogRateLimit;
+use tracing::{Level, Subscriber};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::fmt::writer::MakeWriterExt;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+
+use crate::config::{Log, LogFormat};
+
+/// The environment variable that overrides `log.filter`.
+pub const FILTER_VARIABLE: &str = "HEARTH_LOG";
+
+#[derive(Debug, thiserror::Error)]
+pub enum TelemetryError {
+    /// The filter is not valid.
+    #[error("{from}: {why}")]
+    BadFilter {
+        /// The environment variable or configuration key that the filter came from.
+        from: &'static str,
+        why: String,
+    },
+    /// Logging was set up before.
+    #[error("logging is already set up")]
+    AlreadyStarted,
+}
+
+/// Sets up logging for the whole process, once.
+///
+/// # Errors
+/// The filter is not valid, or logging was set up before.
+pub fn start(log: &Log) -> Result<(), TelemetryError> {
+    let from_environment = std::env::var(FILTER_VARIABLE).ok();
+    let filter = filter(from_environment.as_deref(), log)?;
+    let terminal = std::io::stderr().is_terminal();
+    let recent = recent::Recent::default.with_max_level(Level::WARN);
+    subscriber(
+        look(log.format, terminal),
+        filter,
+        journal::ErrorOutput::new().and(recent),
+    )
+    .try_init()
+    .map_err(|_| TelemetryError::AlreadyStarted)
+}
+
+/// Prepended to every filter. actix-http logs an error when a client disconnects or sends invalid
+/// HTTP, and rustls logs a warning when Java clients disconnect. Neither is a server problem. To
+/// see them, name the target in the filter.
+const ALWAYS: &str = "rustls::common_state=error,actix_http::h1=off";
+
+/// An empty variable counts as absent.
+fn filter(variable: Option<&str>, log: &Log) -> Result<Targets, TelemetryError> {
+    let (from, text) = match variable {
+        Some(text) if !text.trim().is_empty() => (FILTER_VARIABLE, text),
+        _ => ("log.filter", log.filter.as_str()),
+    };
+    format!("{ALWAYS},{text}")
+        .parse()
+        .map_err(|error| TelemetryError::BadFilter {
+            from,
+            why: format!("{error}"),
+        })
+}
+
+/// The format of the lines, after `auto` was resolved.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Look {
+    Colored,
+    Plain,
+    Json,
+}
+
+fn look(format: LogFormat, terminal: bool) -> Look {
+    match (format, terminal) {
+        (LogFormat::Auto | LogFormat::Human, true) => Look::Colored,
+        (LogFormat::Human, false) => Look::Plain,
+        (LogFormat::Auto, false) | (LogFormat::Json, _) => Look::Json,
+    }
+}
+
+fn subscriber<W>(look: Look, filter: Targets, writer: W) -> Box<dyn Subscriber + Send + Sync>
+where
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    let filtered = tracing_subscriber::registry().with(filter);
+    let lines = tracing_subscriber::fmt::layer().with_writer(writer);
+    match look {
+        Look::Json => Box::new(filtered.with(lines.json().flatten_event(true))),
+        Look::Colored => Box::new(filtered.with(lines.with_ansi(true))),
+        Look::Plain => Box::new(filtered.with(lines.with_ansi(false))),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::io::Write;
+    use std::sync::{Arc, Mutex};
+
+    use super::*;
+
+    #[derive(Clone, Default)]
+    struct Page(Arc<Mutex<Vec<u8>>>);
+
+    impl Write for Page {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            self.0.lock().unwrap().write(bytes)
+        }
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+
+    fn logged(look: Look, filter: &str) -> String {
+        let page = Page::default();
+        let writer = page.clone();
+        let subscriber = subscriber(look, filter.parse().unwrap(), move || writer.clone());
+        tracing::subscriber::with_default(subscriber, || {
+            tracing::info!(port = 9090, secret = ?crate::secrets::Secret::new("hunter2"), "listening");
+            tracing::debug!("details");
+        });
+        let bytes = page.0.lock().unwrap().clone();
+        String::from_utf8(bytes).unwrap()
+    }
+
+    #[test]
+    fn json_is_one_object_per_line() {
+        let lines = logged(Look::Json, "info");
+        let line: serde_json::Value = serde_json::from_str(&lines).unwrap();
+        assert_eq!(
+            (&line["message"], &line["port"], &line["level"]),
+            (&"listening".into(), &9090.into(), &"INFO".into())
+        );
+        assert!(!lines.contains("hunter2"));
+    }
+
+    #[test]
+    fn human_output_has_colours_only_on_a_terminal() {
+        let plain = logged(Look::Plain, "debug");
+        assert!(
+            plain.contains("listening") && plain.contains("port=9090") && plain.contains("details")
+        );
+        assert!(!plain.contains('\u{1b}') && logged(Look::Colored, "info").contains('\u{1b}'));
+    }
+
+    #[test]
+    fn the_format_follows_the_terminal_unless_configured() {
+        assert_eq!(look(LogFormat::Auto, true), Look::Colored);
+        assert_eq!(look(LogFormat::Auto, false), Look::Json);
+        assert_eq!(look(LogFormat::Human, false), Look::Plain);
+        assert_eq!(look(LogFormat::Json, true), Look::Json);
+    }
+
+    #[test]
+    fn the_variable_has_precedence_and_errors_name_the_source() {
+        let log = Log {
+            filter: "hearth=oops".to_owned(),
+            ..Log::default()
+        };
+        let given = filter(Some("warn"), &log).unwrap().to_string();
+        assert_eq!(given, format!("{ALWAYS},warn"));
+        assert!(
+            filter(Some(" "), &log)
+                .unwrap_err()
+                .to_string()
+                .starts_with("log.filter: ")
+        );
+        assert!(
+            filter(Some("a=oops"), &Log::default())
+                .unwrap_err()
+                .to_string()
+                .starts_with("HEARTH_LOG: ")
+        );
+    }
+}

@@ -1,0 +1,76 @@
+//! Clustering: membership, liveness, leadership, and reads and writes from any node.
+//!
+//! ```text
+//! client       writes to the log, and linearizable reads, from any node
+//! liveness     heartbeats and the quorum lease, leader failover, a node's startup and shutdown
+//! membership   creating and joining a cluster, and the leader's part in it: plan, reconciler, admin
+//! rpc          calls to other nodes
+//! quota        cluster-wide request limits
+//! relay        node-to-node messages outside the log
+//! files        uploaded files, which are not in the log either: transfer, inventory, the guard on membership changes
+//! raft_group   what the code above needs from Raft; openraft_group implements it, and so does the simulation
+//! server       calls from other nodes
+//! status       the cluster as operators see it
+//! restart      which node can be restarted next
+//! comparison   whether the nodes have the same data
+//! ```
+//!
+//! A standalone node is a Raft group with one voter, and runs the same code.
+
+pub mod checksums;
+mod client;
+mod files;
+mod gauges;
+mod handle;
+pub mod health_report;
+mod liveness;
+mod local_node;
+pub mod membership;
+mod openraft_group;
+pub mod raft_group;
+mod rate_limit;
+#[allow(dead_code)]
+mod relay;
+pub mod restart;
+mod rpc;
+mod server;
+mod status;
+#[cfg(test)]
+mod tests;
+mod uploads;
+
+pub use client::propose::Proposer;
+pub use client::read::Reads;
+pub use files::{FetchError, FileService, Pieces};
+pub use gauges::Gauges;
+pub use handle::Cluster;
+pub use liveness::lease::MajorityLease;
+pub use local_node::LocalNode;
+pub use membership::admin::AdminError;
+pub use openraft_group::OpenraftGroup;
+pub use raft_group::RaftCallError;
+pub use rate_limit::Quota;
+// `Cluster::send` and `Cluster::receive` are for the XMPP layer.
+#[allow(unused_imports)]
+pub use relay::{Delivery, RelayError, RelayService};
+pub use rpc::client::PeerClient;
+pub use server::ClusterService;
+pub use status::{MemberStatus, Overview, Upgrade};
+pub use uploads::NotKept;
+
+/// Why the cluster cannot serve a request right now. A write may or may not have been executed, so
+/// a retry must use the same request id.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unavailable {
+    #[error("no contact with a majority")]
+    NoMajority,
+    #[error("the log did not answer in time")]
+    TooSlow,
+    #[error("this node has stopped: {0}")]
+    Stopped(String),
+    #[error(transparent)]
+    OverBudget(hearth_state::budget::OverBudget),
+    /// Some nodes run a release that does not support this. The text says what is missing.
+    #[error("{0}")]
+    TooOld(String),
+}

@@ -1,0 +1,518 @@
+//! Applies membership changes on the leader, one at a time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use hearth_actors::Views;
+use hearth_base::ids::process;
+use hearth_raft::{Address, NodeId};
+use hearth_state::nodes::{self, Command as Nodes};
+use hearth_transport::cluster::{JoinRequest, JoinResponse, Joined, join_response};
+use openraft::ChangeMembers;
+use openraft::impls::BasicNode;
+use tokio::sync::Mutex;
+use uuid::Uuid;
+
+use super::duplicates::SILENCE;
+use super::heartbeats::{DUPLICATE_PROCESS, HeartbeatTable};
+use super::plan::{VOTERS_KEPT, WELL};
+use crate::local_node;
+use crate::openraft_group::OpenraftGroup;
+use crate::raft_group::GroupMember;
+use crate::raft_group::{MembershipChange, RaftMember, confirmed};
+
+/// The timeout for operations that need a quorum.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// Why a change was not made.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AdminError {
+    /// The request is invalid, and retrying it will not help.
+    #[error("{0}")]
+    Refused(String),
+    /// A temporary failure that should be retried.
+    #[error("{0}")]
+    NotNow(String),
+}
+
+fn not_now(error: impl std::fmt::Display) -> AdminError {
+    AdminError::NotNow(error.to_string())
+}
+
+fn refused(why: impl Into<String>) -> AdminError {
+    AdminError::Refused(why.into())
+}
+
+/// A node that asks to join.
+#[derive(Clone, Debug)]
+pub struct Applicant {
+    pub address: Address,
+    /// The cluster id and node id in its data directory, if it has data.
+    pub had: Option<(Uuid, NodeId)>,
+    pub format: u8,
+    pub process: Option<Uuid>,
+}
+
+impl Applicant {
+    pub fn of(request: JoinRequest) -> Result<Self, uuid::Error> {
+        let had = request
+            .cluster
+            .as_deref()
+            .map(Uuid::from_slice)
+            .transpose()?
+            .map(|cluster| (cluster, request.node));
+        let address = Address {
+            uuid: Uuid::from_slice(&request.uuid)?,
+            at: request.address,
+        };
+        let process = Uuid::from_slice(&request.process).ok();
+        Ok(Self {
+            address,
+            had,
+            format: u8::try_from(request.format).unwrap_or(u8::MAX),
+            process,
+        })
+    }
+}
+
+/// Applies membership changes. Clones share the lock that serializes them.
+#[derive(Clone)]
+pub struct MembershipAdmin<G = OpenraftGroup> {
+    group: G,
+    views: Views,
+    heartbeats: HeartbeatTable,
+    one_at_a_time: Arc<Mutex<()>>,
+    /// How many members must have joined before the store format is raised; 0 once they have.
+    awaited: Arc<AtomicUsize>,
+}
+
+impl<G: RaftMember> MembershipAdmin<G> {
+    pub fn new(group: G, views: Views, heartbeats: HeartbeatTable) -> Self {
+        Self {
+            group,
+            views,
+            heartbeats,
+            one_at_a_time: Arc::default(),
+            awaited: Arc::default(),
+        }
+    }
+
+    /// See [`Cluster::await_members`](crate::cluster::Cluster::await_members).
+    pub fn await_members(&self, members: usize) {
+        self.awaited.store(members, Ordering::Relaxed);
+    }
+
+    /// Handles a join request. A refusal is returned as a response, since retrying does not help.
+    ///
+    /// # Errors
+    /// A temporary failure that should be retried.
+    pub async fn answer(&self, request: JoinRequest) -> Result<JoinResponse, AdminError> {
+        let applicant = Applicant::of(request).map_err(not_now)?;
+        let result = match self.add_node(&applicant).await {
+            Ok(node) => join_response::Result::Joined(Joined {
+                cluster: self.group.cluster().into_bytes().to_vec().into(),
+                node,
+            }),
+            Err(AdminError::Refused(why)) => join_response::Result::Refused(why),
+            Err(undone) => return Err(undone),
+        };
+        Ok(JoinResponse {
+            result: Some(result),
+        })
+    }
+
+    /// Adds a node as a learner, or records its new address. The same node always gets the same id.
+    /// An id is the index of a log entry written for that purpose, so ids are never reused.
+    pub async fn add_node(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
+        let _turn = self.one_at_a_time.lock().await;
+        self.is_settled().await?;
+        self.check(applicant)?;
+        let known = self
+            .group
+            .members()
+            .into_iter()
+            .find(|member| is_it(member, applicant));
+        match known {
+            Some(member) if member.address.as_ref() == Some(&applicant.address) => Ok(member.id),
+            Some(member) => {
+                self.is_no_copy(member.id, applicant)?;
+                self.note_address(member.id, &applicant.address).await
+            }
+            None if applicant.had.is_some() => Err(refused(
+                "this node was removed from the cluster; move its data directory away and start it again, so that it joins as a new node",
+            )),
+            None => self.add(applicant).await,
+        }
+    }
+
+    /// Checks that this node's view of the membership is authoritative: it is still the leader, and
+    /// no change is in progress that could be rolled back.
+    async fn is_settled(&self) -> Result<(), AdminError> {
+        let confirmed = self
+            .group
+            .within(PATIENCE, confirmed(&self.group))
+            .await
+            .flatten();
+        confirmed.ok_or_else(|| not_now("this node cannot confirm its leadership"))?;
+        if self.group.raft_status().change == MembershipChange::None {
+            Ok(())
+        } else {
+            Err(not_now("a membership change is in progress"))
+        }
+    }
+
+    fn check(&self, applicant: &Applicant) -> Result<(), AdminError> {
+        let cluster = self.group.cluster();
+        if let Some((other, _)) = applicant.had.filter(|(other, _)| *other != cluster) {
+            return Err(refused(format!(
+                "this node has data of another cluster, {other}, not of {cluster}; if the others have skipped a log entry, run the same `hearth recover --skip-entry` on it; otherwise give it an empty data directory"
+            )));
+        }
+        self.check_format(applicant)
+    }
+
+    /// Checks that no other process runs as this member.
+    fn is_no_copy(&self, member: NodeId, applicant: &Applicant) -> Result<(), AdminError> {
+        let Some(speaker) = applicant.process else {
+            return Ok(());
+        };
+        if member == self.group.me() {
+            let is_own = speaker == process();
+            return is_own.then_some(()).ok_or(refused(DUPLICATE_PROCESS));
+        }
+        let (term, now) = (self.group.raft_status().term, self.group.now());
+        if now.saturating_sub(self.heartbeats.leads_since(term, now)) <= SILENCE {
+            return Err(not_now(
+                "the new leader has not received every heartbeat yet",
+            ));
+        }
+        if self.heartbeats.has_other_process(member, speaker, now) {
+            return Err(not_now("another process ran as the same node a moment ago"));
+        }
+        Ok(())
+    }
+
+    fn check_format(&self, applicant: &Applicant) -> Result<(), AdminError> {
+        let format = self.views.load().nodes.format();
+        if applicant.format < format {
+            return Err(refused(format!(
+                "this node reads store formats up to {}, but the cluster writes {format}",
+                applicant.format
+            )));
+        }
+        Ok(())
+    }
+
+    /// Once the no-op entry for the id is applied, so is everything before it. The second format
+    /// check therefore sees a format that was raised in the meantime.
+    async fn add(&self, applicant: &Applicant) -> Result<NodeId, AdminError> {
+        if self.group.members().len() >= nodes::NODES_MAX {
+            return Err(refused(format!(
+                "the cluster has {} members already",
+                nodes::NODES_MAX
+            )));
+        }
+        let (number, address) = (
+            self.in_time(self.group.write_noop()).await?,
+            &applicant.address,
+        );
+        self.check_format(applicant)?;
+        self.in_time(self.group.add_learner(number, address))
+            .await?;
+        tracing::info!(
+            node = number,
+            address = address.at,
+            "added a node to the cluster"
+        );
+        Ok(number)
+    }
+
+    async fn note_address(&self, id: NodeId, address: &Address) -> Result<NodeId, AdminError> {
+        self.change(ChangeMembers::SetNodes(BTreeMap::from([(
+            id,
+            address.node(),
+        )])))
+        .await?;
+        tracing::info!(node = id, address = address.at, "a node has a new address");
+        Ok(id)
+    }
+
+    async fn change(&self, change: ChangeMembers<NodeId, BasicNode>) -> Result<(), AdminError> {
+        self.in_time(self.group.change(change)).await
+    }
+
+    async fn in_time<T: Send>(
+        &self,
+        work: impl Future<Output = Result<T, String>> + Send,
+    ) -> Result<T, AdminError> {
+        let done = self.group.within(PATIENCE, work).await;
+        done.ok_or_else(|| not_now("a majority did not answer in time"))?
+            .map_err(not_now)
+    }
+
+    /// Raises the store format, unless a new member might not support it.
+    pub async fn raise(&self, format: u8) -> Result<(), AdminError> {
+        let _turn = self.one_at_a_time.lock().await;
+        let reads = |member: &GroupMember| {
+            self.heartbeats
+                .of(member.id)
+                .is_some_and(|heartbeat| heartbeat.formats.1 >= format)
+        };
+        let members = self.group.members();
+        if members.len() < self.awaited.load(Ordering::Relaxed) {
+            return Err(not_now("not every seed has joined"));
+        }
+        self.awaited.store(0, Ordering::Relaxed);
+        if !members.iter().all(reads) {
+            return Err(not_now("not every member knows this format"));
+        }
+        let payload = local_node::encode(
+            &self.group,
+            &self.views,
+            Uuid::new_v4(),
+            Nodes::Raise(format),
+            Some(format),
+        );
+        let payload = payload.map_err(|error| not_now(format!("{error:?}")))?;
+        let written = async {
+            self.group
+                .write(payload)
+                .await
+                .map(drop)
+                .map_err(|error| format!("{error:?}"))
+        };
+        self.in_time(written).await
+    }
+
+    /// Completes a membership change that is in its joint configuration, unless the task that began
+    /// it is still running.
+    pub async fn finish(&self) -> Result<(), AdminError> {
+        let Ok(_turn) = self.one_at_a_time.try_lock() else {
+            return Ok(());
+        };
+        if self.group.raft_status().change != MembershipChange::Joint {
+            return Ok(());
+        }
+        self.change(ChangeMembers::AddVoterIds(BTreeSet::new()))
+            .await?;
+        tracing::info!("completed a membership change that an earlier leader began");
+        Ok(())
+    }
+
+    pub async fn promote(&self, id: NodeId) -> Result<(), AdminError> {
+        let _turn = self.one_at_a_time.lock().await;
+        self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])))
+            .await?;
+        tracing::info!(node = id, "a node became a voter");
+        Ok(())
+    }
+
+    /// Promotes a learner and removes the voter that it replaces, in a single change.
+    pub async fn replace(&self, old: NodeId, new: NodeId) -> Result<(), AdminError> {
+        let _turn = self.one_at_a_time.lock().await;
+        let voters = self
+            .group
+            .members()
+            .into_iter()
+            .filter(|member| member.voter && member.id != old)
+            .map(|member| member.id);
+        self.change(ChangeMembers::ReplaceAllVoters(
+            voters.chain([new]).collect(),
+        ))
+        .await?;
+        tracing::info!(
+            old,
+            new,
+            "a node became a voter in place of one that lost its data"
+        );
+        Ok(())
+    }
+
+    /// Removes a node permanently. "There is no such node" is reported only when it is certain,
+    /// because an operator who retries after a lost response will then wipe the disk.
+    ///
+    /// # Errors
+    /// There is no such node, or it is the leader. Or too few of the other voters respond: the
+    /// change itself needs a quorum of them.
+    pub async fn remove_node(&self, id: NodeId) -> Result<(), AdminError> {
+        let _turn = self.one_at_a_time.lock().await;
+        self.is_settled().await?;
+        let listed = self.group.members();
+        let member = listed
+            .iter()
+            .find(|member| member.id == id)
+            .ok_or_else(|| refused(format!("there is no node {id}")))?;
+        if id == self.group.me() {
+            return Err(refused(
+                "the leader cannot remove itself; transfer leadership first",
+            ));
+        }
+        if member.voter {
+            self.would_go_on_without(id).await?;
+        }
+        let change = if member.voter {
+            ChangeMembers::RemoveVoters(BTreeSet::from([id]))
+        } else {
+            ChangeMembers::RemoveNodes(BTreeSet::from([id]))
+        };
+        self.change(change).await?;
+        self.heartbeats.keep(
+            &self
+                .group
+                .members()
+                .iter()
+                .map(|member| member.id)
+                .collect::<Vec<_>>(),
+        );
+        let voters = self
+            .group
+            .members()
+            .iter()
+            .filter(|member| member.voter)
+            .count();
+        tracing::info!(
+            node = id,
+            voters,
+            few = voters < VOTERS_KEPT,
+            "removed a node from the cluster"
+        );
+        Ok(())
+    }
+
+    /// Checks that a quorum of the other voters is responsive. Waits briefly, since a new leader
+    /// has no heartbeats yet.
+    async fn would_go_on_without(&self, id: NodeId) -> Result<(), AdminError> {
+        let enough = async {
+            while self.silent_without(id).is_err() {
+                self.group.backoff().await;
+            }
+        };
+        let _ = self.group.within(WELL, enough).await;
+        let silent = |silent| {
+            not_now(format!(
+                "without node {id} the reachable voters would not form a quorum; unreachable: {silent:?}"
+            ))
+        };
+        self.silent_without(id).map_err(silent)
+    }
+
+    /// Fails with the unresponsive voters if, without `id`, the responsive ones are not a quorum.
+    fn silent_without(&self, id: NodeId) -> Result<(), Vec<NodeId>> {
+        let answers = |voter: &NodeId| *voter == self.group.me() || self.is_responsive(*voter);
+        let voters = self
+            .group
+            .members()
+            .into_iter()
+            .filter(|member| member.voter && member.id != id)
+            .map(|member| member.id);
+        let (well, silent): (Vec<NodeId>, Vec<NodeId>) = voters.partition(answers);
+        if well.len() > silent.len() {
+            Ok(())
+        } else {
+            Err(silent)
+        }
+    }
+
+    /// Whether the node's last heartbeat is recent.
+    fn is_responsive(&self, id: NodeId) -> bool {
+        let heartbeat = self.heartbeats.of(id);
+        heartbeat.is_some_and(|last| self.group.now().saturating_sub(last.at) <= WELL)
+    }
+
+    /// Whether the node has missed its heartbeats. A new leader cannot tell yet.
+    fn is_silent(&self, id: NodeId) -> bool {
+        let (term, now) = (self.group.raft_status().term, self.group.now());
+        let has_listened = now.saturating_sub(self.heartbeats.leads_since(term, now)) > WELL;
+        has_listened && !self.is_responsive(id)
+    }
+
+    /// The other voter with the longest log, among those that are not silent.
+    fn successor(&self) -> Result<NodeId, AdminError> {
+        let best = self.group.most_up_to_date();
+        let best = best.ok_or_else(|| refused("there is no other voter to take over"))?;
+        if !self.is_silent(best) {
+            return Ok(best);
+        }
+        let voters = self.group.members().into_iter().filter(|one| one.voter);
+        voters
+            .map(|voter| voter.id)
+            .filter(|id| *id != self.group.me() && self.is_responsive(*id))
+            .max_by_key(|id| self.heartbeats.of(*id).map(|last| last.applied))
+            .ok_or_else(|| not_now("cannot transfer leadership: no other voter is responding"))
+    }
+
+    /// Waits for the node's next heartbeat, which proves that it has not died since the last one.
+    async fn confirm_alive(&self, id: NodeId) -> Result<(), AdminError> {
+        let asked = self.group.now();
+        let next_heartbeat = async {
+            while self.heartbeats.of(id).is_none_or(|last| last.at < asked) {
+                self.group.backoff().await;
+            }
+        };
+        if self.is_silent(id) || self.group.within(WELL, next_heartbeat).await.is_none() {
+            return Err(not_now(format!(
+                "cannot transfer leadership to node {id}: it is not responding"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Transfers leadership to this voter, or to the one with the longest log, and waits for it.
+    ///
+    /// # Errors
+    /// There is no such voter, it is not responding, or the transfer failed.
+    pub async fn transfer_leadership(&self, to: Option<NodeId>) -> Result<NodeId, AdminError> {
+        let Some(to) = to else {
+            return self.transfer_to(self.successor()?).await;
+        };
+        if to == self.group.me() {
+            return Ok(to);
+        }
+        let is_voter = |member: &GroupMember| member.id == to && member.voter;
+        if !self.group.members().iter().any(is_voter) {
+            return Err(refused(format!("node {to} is not a voter")));
+        }
+        self.confirm_alive(to).await?;
+        self.transfer_to(to).await
+    }
+
+    /// Transfers leadership to another voter that is known to be alive. Writes pause until it leads,
+    /// or until the transfer times out.
+    ///
+    /// # Errors
+    /// The transfer failed.
+    pub async fn transfer_to(&self, to: NodeId) -> Result<NodeId, AdminError> {
+        self.group.transfer(to).await.map_err(not_now)?;
+        let leader = self
+            .group
+            .within(PATIENCE / 2, self.replaced())
+            .await
+            .ok_or_else(|| not_now("no other node has become the leader yet"))?;
+        tracing::info!(to, leader, "transferred leadership");
+        Ok(leader)
+    }
+
+    async fn replaced(&self) -> NodeId {
+        loop {
+            match self.group.leader() {
+                Some(leader) if leader != self.group.me() => return leader,
+                _ => self.group.backoff().await,
+            }
+        }
+    }
+}
+
+/// Whether the applicant is this member: it has the same UUID, or the same id if it ran standalone
+/// before.
+fn is_it(member: &GroupMember, applicant: &Applicant) -> bool {
+    match &member.address {
+        Some(address) => address.uuid == applicant.address.uuid,
+        None => applicant.had.is_some_and(|(_, id)| id == member.id),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests;

@@ -1,0 +1,335 @@
+//! Chooses the leader's next action from a view of the cluster: who is down, who may vote, who
+//! should lead, which format to write.
+//!
+//! It is a pure function of the view and of earlier views, so it is tested without a cluster.
+
+use std::time::Duration;
+
+use hearth_raft::NodeId;
+use uuid::Uuid;
+
+use super::heartbeats::Heartbeat;
+use crate::raft_group::MembershipChange;
+
+/// The maximum number of voters. More would slow down writes.
+pub const VOTERS: usize = 5;
+/// A voter is removed automatically only if at least this many remain.
+pub const VOTERS_KEPT: usize = 3;
+/// The maximum lag, in log entries, at which a learner is promoted.
+const LAG_TO_VOTE: u64 = 250;
+/// The maximum lag at which the senior member is given leadership.
+const LAG_TO_LEAD: u64 = 100;
+/// A node is responsive if its last heartbeat is no older than this.
+pub const WELL: Duration = Duration::from_secs(2);
+/// A node that has been silent for this long has missed a heartbeat; see
+/// [`crate::cluster::liveness::heartbeat`].
+pub const MISSED: Duration = Duration::from_millis(600);
+/// The backoff after a leadership transfer. It doubles with each failed transfer.
+const TRANSFER_PAUSE: Duration = Duration::from_secs(30);
+/// How many times that backoff doubles at most.
+const TRANSFER_DOUBLINGS: u32 = 5;
+
+#[derive(Clone, Debug)]
+pub struct MemberView {
+    pub id: NodeId,
+    pub uuid: Uuid,
+    pub at: Option<String>,
+    pub voter: bool,
+    /// Its latest heartbeat.
+    pub heartbeat: Option<Heartbeat>,
+    /// Whether its process has exited, which shows as refused connections.
+    pub ended: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct ClusterView {
+    /// The leader's monotonic time.
+    pub now: Duration,
+    /// When this node became the leader.
+    pub leads_since: Duration,
+    pub me: NodeId,
+    pub members: Vec<MemberView>,
+    /// The incarnations of nodes that are up, in order of seniority.
+    pub up: Vec<(Uuid, u64)>,
+    /// An incarnation that has ended but still has sessions.
+    pub orphaned: Option<(Uuid, u64)>,
+    pub last_log: u64,
+    pub change: MembershipChange,
+    /// The current store format.
+    pub format: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Action {
+    /// Declare this process of a node down.
+    Down {
+        node: Uuid,
+        incarnation: u64,
+    },
+    /// Close the remaining sessions of an incarnation that has ended.
+    EndSessions {
+        node: Uuid,
+        incarnation: u64,
+    },
+    /// Complete a membership change that is in its joint configuration.
+    Finish,
+    Promote(NodeId),
+    /// Promote a learner in place of a node that is down and had the same address, which means that
+    /// the node has lost its data.
+    Replace {
+        old: NodeId,
+        new: NodeId,
+    },
+    Remove(NodeId),
+    /// Raise the store format to this one.
+    Raise(u8),
+    /// Transfer leadership to the senior member.
+    Transfer(NodeId),
+}
+
+/// The timeouts behind the leader's decisions.
+#[derive(Clone, Copy, Debug)]
+pub struct Timeouts {
+    /// See [`crate::config::Cluster::fence_after_ms`].
+    pub fence: Duration,
+    /// See [`crate::config::Cluster::down_after_ms`].
+    pub down: Duration,
+    /// See [`crate::config::Cluster::transfer_after_ms`].
+    pub transfer: Duration,
+    /// See [`crate::config::Cluster::remove_after_s`]; `None` is never.
+    pub remove: Option<Duration>,
+}
+
+impl Timeouts {
+    /// How long a new leader waits for a node that has not sent it a heartbeat. That node has had
+    /// no quorum contact since the election, so it stops serving after `fence` at the latest.
+    fn unheard(&self) -> Duration {
+        (self.fence + self.down) / 2
+    }
+}
+
+/// Chooses actions. Remembers how long the senior member has been healthy and when a transfer was
+/// last tried.
+#[derive(Debug)]
+pub struct Planner {
+    timeouts: Timeouts,
+    well: Option<(Uuid, Duration)>,
+    tried: Option<(Duration, u32)>,
+    /// Membership changes that are not proposed again before the given time.
+    postponed: Vec<(Action, Duration)>,
+}
+
+impl ClusterView {
+    /// The time since the member's last heartbeat, or since the election. Zero for the leader
+    /// itself.
+    pub fn silence(&self, member: &MemberView) -> Duration {
+        let heard = member
+            .heartbeat
+            .as_ref()
+            .map_or(self.leads_since, |heartbeat| {
+                heartbeat.at.max(self.leads_since)
+            });
+        if member.id == self.me {
+            Duration::ZERO
+        } else {
+            self.now.saturating_sub(heard)
+        }
+    }
+
+    /// Whether the member has sent a heartbeat since this node became the leader.
+    fn was_heard(&self, member: &MemberView) -> bool {
+        let heartbeat = member.heartbeat.as_ref();
+        heartbeat.is_some_and(|heartbeat| heartbeat.at > self.leads_since)
+    }
+
+    fn is_well(&self, member: &MemberView, lag: u64) -> bool {
+        let recent = |heartbeat: &Heartbeat| {
+            heartbeat.at > self.leads_since && self.now.saturating_sub(heartbeat.at) <= WELL
+        };
+        self.is_up(member)
+            && member.heartbeat.as_ref().is_some_and(|heartbeat| {
+                recent(heartbeat) && self.last_log.saturating_sub(heartbeat.applied) <= lag
+            })
+    }
+
+    pub fn is_up(&self, member: &MemberView) -> bool {
+        self.up.iter().any(|(node, _)| *node == member.uuid)
+    }
+
+    /// The member that had this learner's address before. It has lost its data, and is down or soon
+    /// will be.
+    fn before(&self, learner: &MemberView) -> Option<&MemberView> {
+        self.members.iter().find(|member| {
+            member.id != learner.id && member.at.is_some() && member.at == learner.at
+        })
+    }
+
+    /// The action that replaces or removes the learner's predecessor, once that is down.
+    fn succeeds(&self, learner: &MemberView) -> Option<Action> {
+        let old = self.before(learner).filter(|old| !self.is_up(old))?;
+        Some(if old.voter {
+            Action::Replace {
+                old: old.id,
+                new: learner.id,
+            }
+        } else {
+            Action::Remove(old.id)
+        })
+    }
+
+    fn is_changing(&self) -> bool {
+        self.change != MembershipChange::None
+    }
+
+    fn voters(&self) -> usize {
+        self.members.iter().filter(|member| member.voter).count()
+    }
+}
+
+impl Planner {
+    pub fn new(timeouts: Timeouts) -> Self {
+        Self {
+            timeouts,
+            well: None,
+            tried: None,
+            postponed: Vec::new(),
+        }
+    }
+
+    /// Skips a membership change until the given time, so that it does not starve other actions while
+    /// it waits for uploaded files.
+    pub fn postpone(&mut self, action: Action, until: Duration) {
+        self.postponed.push((action, until));
+    }
+
+    fn is_due(&self, action: &Action) -> bool {
+        self.postponed.iter().all(|(other, _)| other != action)
+    }
+
+    /// The next action, or `None` if there is nothing to do.
+    pub fn next_action(&mut self, view: &ClusterView) -> Option<Action> {
+        self.postponed.retain(|(_, until)| *until > view.now);
+        self.down(view)
+            .or_else(|| end_sessions(view))
+            .or_else(|| finish(view))
+            .or_else(|| self.promote(view))
+            .or_else(|| self.remove(view))
+            .or_else(|| raise(view))
+            .or_else(|| self.transfer(view))
+    }
+
+    /// Declares a node down if its process has exited, it has been silent for too long, or it is no
+    /// longer a member.
+    fn down(&self, view: &ClusterView) -> Option<Action> {
+        let limit = |member: &MemberView| {
+            if member.ended {
+                MISSED
+            } else if view.was_heard(member) {
+                self.timeouts.down
+            } else {
+                self.timeouts.unheard()
+            }
+        };
+        let is_gone = |node: &Uuid| match view.members.iter().find(|member| member.uuid == *node) {
+            Some(member) => view.silence(member) > limit(member),
+            None => view.now.saturating_sub(view.leads_since) > self.timeouts.down,
+        };
+        view.up
+            .iter()
+            .find(|(node, _)| is_gone(node))
+            .map(|(node, incarnation)| Action::Down {
+                node: *node,
+                incarnation: *incarnation,
+            })
+    }
+
+    fn promote(&self, view: &ClusterView) -> Option<Action> {
+        let well = |member: &&MemberView| !member.voter && view.is_well(member, LAG_TO_VOTE);
+        let learners: Vec<&MemberView> = view
+            .members
+            .iter()
+            .filter(well)
+            .filter(|_| !view.is_changing())
+            .collect();
+        let replacements = learners.iter().filter_map(|learner| view.succeeds(learner));
+        let promotions = learners
+            .iter()
+            .filter(|learner| view.before(learner).is_none() && view.voters() < VOTERS)
+            .map(|learner| Action::Promote(learner.id));
+        let mut actions = replacements.chain(promotions);
+        actions.find(|action| self.is_due(action))
+    }
+
+    fn remove(&self, view: &ClusterView) -> Option<Action> {
+        let limit = self.timeouts.remove.filter(|_| !view.is_changing())?;
+        let may = |member: &&MemberView| {
+            view.silence(member) > limit && (!member.voter || view.voters() > VOTERS_KEPT)
+        };
+        view.members
+            .iter()
+            .filter(may)
+            .map(|member| Action::Remove(member.id))
+            .find(|action| self.is_due(action))
+    }
+
+    /// Leadership moves to the senior member once it has been healthy for a while, unless it is
+    /// draining. Correctness does not depend on this.
+    fn transfer(&mut self, view: &ClusterView) -> Option<Action> {
+        let (node, _) = view.up.first()?;
+        let senior = view.members.iter().find(|member| member.uuid == *node)?;
+        if senior.id == view.me {
+            (self.well, self.tried) = (None, None);
+            return None;
+        }
+        let is_draining = senior
+            .heartbeat
+            .as_ref()
+            .is_some_and(|heartbeat| heartbeat.draining);
+        if view.is_changing() || !senior.voter || is_draining || !view.is_well(senior, LAG_TO_LEAD)
+        {
+            self.well = None;
+            return None;
+        }
+        let since = self
+            .well
+            .filter(|(well, since)| well == node && *since >= view.leads_since)
+            .map_or(view.now, |(_, since)| since);
+        self.well = Some((*node, since));
+        let patient = view.now.saturating_sub(since) >= self.timeouts.transfer;
+        let pause = |(at, times): (Duration, u32)| {
+            view.now.saturating_sub(at) >= TRANSFER_PAUSE * 2_u32.pow(times.min(TRANSFER_DOUBLINGS))
+        };
+        if !patient || !self.tried.is_none_or(pause) {
+            return None;
+        }
+        self.tried = Some((view.now, self.tried.map_or(0, |(_, times)| times + 1)));
+        Some(Action::Transfer(senior.id))
+    }
+}
+
+fn end_sessions(view: &ClusterView) -> Option<Action> {
+    let (node, incarnation) = view.orphaned?;
+    Some(Action::EndSessions { node, incarnation })
+}
+
+/// A joint configuration needs two majorities, and blocks other changes.
+fn finish(view: &ClusterView) -> Option<Action> {
+    (view.change == MembershipChange::Joint).then_some(Action::Finish)
+}
+
+/// The newest format that every member knows, once all of them have sent a heartbeat to this
+/// leader.
+fn raise(view: &ClusterView) -> Option<Action> {
+    let newest = view.members.iter().map(|member| {
+        let said = member
+            .heartbeat
+            .as_ref()
+            .filter(|heartbeat| heartbeat.at >= view.leads_since);
+        said.map(|heartbeat| heartbeat.formats.1)
+    });
+    let common = newest.collect::<Option<Vec<u8>>>()?.into_iter().min()?;
+    (common > view.format).then_some(Action::Raise(common))
+}
+
+#[cfg(test)]
+mod tests;

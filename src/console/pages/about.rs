@@ -1,0 +1,32 @@
+//! The About page: version and node configuration.
+
+use hearth_base::scopes::Area;
+use maud::html;
+
+use super::Shown;
+use crate::server::request::Call;
+use crate::ui::errors::Result;
+use crate::ui::format::count;
+
+pub async fn show(call: &Call) -> Result<Shown> {
+    let overview = call.console.overview().await;
+    let (config, state) = (call.service().config(), &call.state);
+    let setup = toml::to_string(config).unwrap_or_default();
+    let main = html! {
+        h1 { "Hearth " (env!("CARGO_PKG_VERSION")) }
+        p { "The Openfire REST API and XMPP, served by a cluster. Free software under the Apache License 2.0." }
+        dl.facts {
+            div { dt { "Domain" } dd { (call.service().domain()) } }
+            div { dt { "This node" } dd { (call.service().parts.host) } }
+            div { dt { "Cluster" } dd { (count(overview.members.len(), "node", "nodes")) } }
+            div { dt { "Accounts" } dd { (count(state.users.len(), "user", "users")) } }
+        }
+        @if call.may_open("announce") { p { a.button href="announce" { "Send an announcement" } } }
+        @if call.may_read(Area::Cluster) {
+            h2 { "Configuration of this node" }
+            p { "It contains no secrets, so you can include it in a bug report." }
+            pre { (setup) }
+        }
+    };
+    Ok(Shown::new("About", main))
+}

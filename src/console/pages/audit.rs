@@ -1,0 +1,126 @@
+//! The audit log page, and the history tab of users, rooms, groups and settings.
+
+use actix_web::http::StatusCode;
+use hearth_service::audit::Search;
+use hearth_state::audit::Entry;
+use maud::{Markup, html};
+
+use super::{Done, Shown};
+use crate::server::fields::link;
+use crate::server::request::Call;
+use crate::ui::errors::{Fault, Result};
+use crate::ui::format::{number, time};
+
+/// Entries per page.
+const ENTRIES: usize = 50;
+/// Entries in the history of a single object.
+const HISTORY: usize = 20;
+
+pub async fn show(call: &Call) -> Result<Shown> {
+    let text = |name: &str| call.query.get(name).trim().to_owned();
+    let wanted = Search {
+        by: text("by"),
+        about: text("about"),
+        before: call.query.get("before").parse().unwrap_or(0),
+        ..Search::default()
+    };
+    let (is_first, count) = (wanted.before == 0, call.state.audit.count());
+    let (entries, end) = call
+        .service()
+        .search_audit(&call.state, wanted, ENTRIES)
+        .await?;
+    let next = end.to_string();
+    let kept = [
+        ("by", call.query.get("by")),
+        ("about", call.query.get("about")),
+    ];
+    let main = html! {
+        h1 { "Audit log " small { (call.value("last", format!("{} entries", number(count)))) } }
+        div.tools {
+            form action="audit" role="search" {
+                input type="text" name="by" value=(call.query.get("by")) aria-label="Actor" placeholder="Actor" autocomplete="off" autocapitalize="none";
+                input type="text" name="about" value=(call.query.get("about")) aria-label="Target" placeholder="User, room, group or setting" autocomplete="off" autocapitalize="none";
+                button { "Find" }
+            }
+            @if is_first { button type="button" id="news" hidden data-spare="0" {} }
+            span.end { (call.act("audit", "verify", &[], "Verify integrity")) }
+        }
+        @if entries.is_empty() { p.empty { "No matches among the entries searched." } } @else { (table(call, &entries)) }
+        nav.more aria-label="More" {
+            @if !is_first { a href=(link("audit", &kept)) { "Newest" } }
+            @if end > call.state.audit.first() { a href=(link("audit", &[kept.as_slice(), &[("before", &next)]].concat())) rel="next" { "Older than entry " (number(end)) } }
+        }
+    };
+    Ok(Shown::new("Audit log", main))
+}
+
+/// Renders entries with all their details.
+fn table(call: &Call, entries: &[Entry]) -> Markup {
+    html! {
+        div.scroll { table {
+            thead { tr { th { "Time" } th { "Actor" } th { "Action" } th.less { "Origin" } th.n.less { "Entry" } } }
+            tbody { @for entry in entries {
+                tr id=(call.row(format!("e{}", entry.id))) {
+                    td.time { (time(entry.at)) }
+                    td.keep { b { (entry.text.username) } }
+                    td { (entry.text.summary) (changes(entry)) }
+                    td.quiet.less.keep { "at " (entry.text.node) (origin(entry)) }
+                    td.n.less { a href={ "audit?before=" (entry.id + 1) "#e" (entry.id) } { (number(entry.id)) } }
+                }
+            } }
+        } }
+    }
+}
+
+/// The entry's old and new values, or its details if it has none.
+fn changes(entry: &Entry) -> Markup {
+    let details = entry.text.details.as_deref().unwrap_or_default();
+    let text = entry.text.changes.as_deref().unwrap_or(details);
+    let lines = text
+        .lines()
+        .filter(|line| !line.starts_with("via ") && !line.ends_with(" = "));
+    html! { @for line in lines { br; span.quiet { (line) } } }
+}
+
+/// The recent audit entries about a user, room, group or setting.
+pub async fn about(call: &Call, name: &str) -> Result<Markup> {
+    let wanted = Search {
+        about: name.to_owned(),
+        ..Search::default()
+    };
+    let (entries, _) = call
+        .service()
+        .search_audit(&call.state, wanted, HISTORY)
+        .await?;
+    Ok(html! {
+        @if entries.is_empty() {
+            p.empty { "No recent changes by administrators." }
+        } @else {
+            (table(call, &entries))
+            p.more { a href=(link("audit", &[("about", name)])) { "Show all in the audit log" } }
+        }
+    })
+}
+
+/// The client address, if the entry records one: `, from 10.0.3.17`.
+pub fn origin(entry: &Entry) -> String {
+    let details = entry.text.details.as_deref().unwrap_or_default();
+    let last = details.lines().last().unwrap_or_default();
+    let address = last
+        .strip_prefix("via ")
+        .and_then(|last| last.split_once(" from "));
+    address.map_or_else(String::new, |(_, address)| format!(", from {address}"))
+}
+
+pub async fn act(call: &Call) -> Result<Done> {
+    if call.form.get("do") != "verify" {
+        return Err(Fault::unknown_form());
+    }
+    let checked = call.service().verify_audit().await?;
+    let count = checked.map_err(|error| Fault::new(StatusCode::CONFLICT, format!("{error}.")))?;
+    let text = format!(
+        "The audit log is intact: the hash chain of its {} entries is valid.",
+        number(count)
+    );
+    Ok(Done::said("audit", text))
+}

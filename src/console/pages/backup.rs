@@ -1,0 +1,72 @@
+//! Browser downloads: a backup, a full export, and one user's data.
+
+use actix_web::HttpResponse;
+use actix_web::http::{StatusCode, header};
+use hearth_base::jid::Localpart;
+use hearth_service::ServiceError;
+use hearth_service::backup::Download;
+use maud::{Markup, html};
+
+use crate::server::headers::response;
+use crate::server::request::Call;
+use crate::server::router::problem;
+use crate::ui::errors::Fault;
+use crate::ui::format::time;
+
+/// The backup section of the cluster page.
+pub fn section(call: &Call) -> Markup {
+    let last = html! {
+        @match call.state.nodes.backed_up() {
+            Some(at) => p { "The last backup made by " code { "hearth backup" } " is from " (time(at)) " UTC." },
+            None => p { "No backup has been made with " code { "hearth backup" } " yet. Schedule it to run nightly." },
+        }
+    };
+    html! {
+        h2 { "Backup" }
+        (call.block("backup", last))
+        @if call.may_send("backup", "backup") {
+            p { "A backup contains everything, including password hashes, the API secret and all messages. Protect it like the server itself." }
+            (call.act("backup", "backup", &[], "Download a backup"))
+            p { "An export can be imported by other XMPP servers: accounts with password hashes, rosters and messages. It also contains groups, rooms and settings, for Hearth." }
+            (call.act("backup", "backup", &[("what", "export")], "Download an export"))
+        }
+    }
+}
+
+/// Streams the backup or export that the form requests.
+pub async fn download(call: &Call) -> HttpResponse {
+    if let Err(fault) = call.check_form("backup", "backup") {
+        return problem(fault.status, &fault.text);
+    }
+    sent(match call.form.get("what") {
+        "export" => call.service().export_all(&call.caller()).await,
+        _ => call.service().backup(&call.caller(), false).await,
+    })
+}
+
+/// Streams all stored data of the user that the form names.
+pub async fn person(call: &Call) -> HttpResponse {
+    if let Err(fault) = call.check_form("export", "export") {
+        return problem(fault.status, &fault.text);
+    }
+    match Localpart::parse(call.form.get("name")) {
+        Ok(name) => sent(call.service().export_user(&call.caller(), name).await),
+        Err(_) => problem(StatusCode::NOT_FOUND, "There is no such user."),
+    }
+}
+
+fn sent(download: Result<Download, ServiceError>) -> HttpResponse {
+    match download {
+        Ok(Download { name, parts }) => response(StatusCode::OK)
+            .insert_header((
+                header::CONTENT_DISPOSITION,
+                format!("attachment; filename=\"{name}\""),
+            ))
+            .content_type("application/octet-stream")
+            .streaming(parts),
+        Err(error) => {
+            let fault = Fault::from(error);
+            problem(fault.status, &fault.text)
+        }
+    }
+}

@@ -1,0 +1,347 @@
+//! Migration from Openfire in the console: upload a database dump, preview it, and run the import.
+
+use std::fs::File;
+use std::os::fd::AsRawFd;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use actix_web::http::{Method, StatusCode};
+use actix_web::web::Payload;
+use actix_web::{HttpRequest, HttpResponse};
+use hearth_migrate::{Dump, Options, Problem, Report, SecurityFile};
+use hearth_service::Caller;
+use hearth_service::import::{Done as Tallies, Import};
+use maud::{Markup, html};
+use tokio::runtime::Handle;
+
+use super::import_report;
+use super::{Done, Shown};
+use crate::Console;
+use crate::server::cookies::{Cookie, is_signed, sign};
+use crate::server::headers;
+use crate::server::multipart::receive;
+use crate::server::request::Call;
+use crate::server::router::Client;
+use crate::ui::errors::{Fault, Result};
+use crate::ui::layout;
+
+const BEGUN: &str = "The import was started.";
+const READING: &str = "reading the dump";
+/// The purpose string for signing the token of the login that started the import.
+const STARTER: &str = "import";
+/// How long that login can still see the outcome after it has ended.
+const OUTCOME_GRACE: Duration = Duration::from_secs(600);
+
+/// The state of the import on this node.
+pub struct Moving {
+    /// The runtime on which the import thread submits its batches.
+    runtime: Handle,
+    step: Mutex<Step>,
+    /// A signature by the login that started the last import.
+    starter: Mutex<String>,
+}
+
+#[derive(Clone)]
+enum Step {
+    Nothing,
+    /// A dump was uploaded and analyzed.
+    Read(Arc<Upload>, Arc<Report>),
+    /// The current activity, and what has been imported so far.
+    Runs(String, Arc<Tallies>),
+    /// The outcome or error, and when the import ended.
+    Over(Arc<std::result::Result<Tallies, String>>, Instant),
+}
+
+/// An uploaded dump. Its temporary file is deleted on drop.
+struct Upload {
+    name: String,
+    file: File,
+    options: Options,
+}
+
+impl Moving {
+    /// Must be called within a Tokio runtime.
+    pub fn new() -> Self {
+        Self {
+            runtime: Handle::current(),
+            step: Mutex::new(Step::Nothing),
+            starter: Mutex::default(),
+        }
+    }
+
+    fn step(&self) -> Step {
+        self.step
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    fn set(&self, step: Step) {
+        *self.step.lock().unwrap_or_else(PoisonError::into_inner) = step;
+    }
+
+    fn set_starter(&self, signature: String) {
+        *self.starter.lock().unwrap_or_else(PoisonError::into_inner) = signature;
+    }
+
+    fn is_starter(&self, token: &str) -> bool {
+        let signature = self.starter.lock().unwrap_or_else(PoisonError::into_inner);
+        is_signed(token, STARTER, "", &signature)
+    }
+
+    /// Revokes the token's access to the status page on logout.
+    pub fn forget_login(&self, token: &str) {
+        if self.is_starter(token) {
+            self.set_starter(String::new());
+        }
+    }
+
+    /// The import page for a login that has ended, if that login started the import. An import ends
+    /// it by replacing the administrator's password. The page has only the progress or the outcome.
+    pub fn status_page(&self, request: &HttpRequest, client: &Client) -> Option<HttpResponse> {
+        let token = Cookie::Login.of(request, client.is_secure)?;
+        if *request.method() != Method::GET || !self.is_starter(&token) {
+            return None;
+        }
+        let step = self.step();
+        let mut response = headers::response(StatusCode::OK);
+        match &step {
+            Step::Runs(..) => {
+                response.insert_header(("refresh", "2"));
+            }
+            Step::Over(_, at) if at.elapsed() < OUTCOME_GRACE => {}
+            _ => return None,
+        }
+        let body = html! {
+            body { main {
+                (layout::brand())
+                h1 { "Import" }
+                p.notice {
+                    "Your login has ended. If the import has replaced your password, use the one from the old server. "
+                    a href="login?to=import" { "Log in again" }
+                }
+                (status(&step))
+            } }
+        };
+        let page = layout::document("Import", "", body);
+        Some(headers::html(response, page))
+    }
+}
+
+impl Upload {
+    fn dump(&self) -> std::result::Result<Dump, String> {
+        // The file is unlinked, so it is reopened through its descriptor.
+        let path = PathBuf::from(format!("/proc/self/fd/{}", self.file.as_raw_fd()));
+        let dump = Dump::read(&path, self.options.clone(), &|file| Box::new(file));
+        let named = |error: Problem| {
+            error
+                .to_string()
+                .replace(&*path.to_string_lossy(), &self.name)
+        };
+        dump.map_err(named)
+    }
+
+    fn import(&self, console: &Console, caller: &Caller) -> std::result::Result<Tallies, String> {
+        let dump = self.dump()?;
+        let (total, moving) = (dump.messages, &console.moving);
+        let mut import = Import {
+            id: dump.id,
+            replaces: false,
+            before: 0,
+        };
+        let mut so_far = Tallies::default();
+        let mut send = |batch: hearth_migrate::Batch| {
+            import.before = batch.before;
+            moving.set(Step::Runs(batch.progress(total), Arc::new(so_far.clone())));
+            let taken = console
+                .service
+                .import(caller, &mut import, batch.lines, || ());
+            let taken = moving.runtime.block_on(taken);
+            let taken = taken.map_err(|error| Problem::Taker(Box::new(error)))?;
+            so_far.merge(taken.clone());
+            moving.set(Step::Runs(READING.into(), Arc::new(so_far.clone())));
+            Ok(taken)
+        };
+        let done = dump.deliver(self.name.clone(), &|file| Box::new(file), &mut send);
+        done.map_err(|error| error.to_string())
+    }
+}
+
+/// The migration section of the cluster page.
+pub fn section() -> Markup {
+    html! {
+        h2 { "Import" }
+        p { "Accounts with their passwords, rosters, groups, rooms and messages can be " a href="import" { "imported from Openfire" } "." }
+    }
+}
+
+pub async fn show(call: &Call) -> Result<Shown> {
+    let main = match call.console.moving.step() {
+        Step::Nothing => choose(call),
+        Step::Over(..) if call.query.has("again") => choose(call),
+        Step::Read(upload, report) => html! {
+            h1 { (upload.name) }
+            (import_report::report(&report))
+            @if report.is_undecided() { p { "You can still import it, with the limitations above." } }
+            (own_password(call))
+            div.tools {
+                (call.form("act", "import", "import", call.button("main", "Import")))
+                (call.act("import", "forget", &[], "Choose another file"))
+            }
+        },
+        step @ (Step::Runs(..) | Step::Over(..)) => html! {
+            h1 { "Import" }
+            (call.block("moving", running(&step)))
+        },
+    };
+    Ok(Shown::new("Import", main))
+}
+
+fn choose(call: &Call) -> Markup {
+    html! {
+        h1 { "Import from Openfire" }
+        p { "This reads a dump of Openfire’s database, made with " code { "pg_dump" } " or " code { "mysqldump" } ", and shows what would be imported. Nothing is changed yet." }
+        form.form method="post" action="import" enctype="multipart/form-data" {
+            (call.hidden("upload"))
+            label for="security" { "conf/security.xml of Openfire" }
+            input id="security" name="security" type="file" accept=".xml";
+            p.hint { "Newer installations need it to decrypt passwords. Without it, accounts keep their existing SCRAM credentials." }
+            label.tick { input type="checkbox" name="access" checked[call.form.has("access")]; "Keep Openfire’s API secret for existing API clients" }
+            label.tick { input type="checkbox" name="now" checked[call.form.has("now")]; "Import immediately, unless a decision is needed first" }
+            @if call.state.nodes.len() > 1 {
+                p.hint { "Only this node, " (own_name(call)) ", receives the file. Behind a load balancer the next request may reach another node, so open the console at one node's address, or import immediately. " a href="audit" { "The audit log" } " records what was imported." }
+            }
+            label for="dump" { "Dump" }
+            input id="dump" name="dump" type="file" required;
+            (own_password(call))
+            (call.button("main", "Upload the dump"))
+        }
+    }
+}
+
+/// Warns the `admin` user that the import replaces their password and logs them out.
+fn own_password(call: &Call) -> Markup {
+    html! {
+        @if call.viewer.who.name.as_str() == "admin" {
+            p { "An import gives the account " code { "admin" } " the password that it has in Openfire. Log in again with that one." }
+        }
+    }
+}
+
+/// This node's display name.
+fn own_name(call: &Call) -> String {
+    call.console
+        .node_name(&call.state, call.service().own_node())
+}
+
+fn running(step: &Step) -> Markup {
+    html! {
+        (status(step))
+        @if matches!(step, Step::Over(..)) {
+            p { a href="users" { "View users" } " · " a href="import?again=yes" { "Import again" } }
+        }
+    }
+}
+
+fn status(step: &Step) -> Markup {
+    match step {
+        Step::Runs(text, so_far) => html! {
+            p { "The import is running: " (text) "…" }
+            @if !so_far.kinds.is_empty() { (import_report::outcome(so_far)) }
+        },
+        Step::Over(done, _) => match &**done {
+            Ok(done) => html! { p { "The import has finished." } (import_report::outcome(done)) },
+            Err(error) => {
+                html! { p { "The import has failed: " (error) ". Import the same file again to continue." } }
+            }
+        },
+        Step::Nothing | Step::Read(..) => html! {},
+    }
+}
+
+pub async fn act(call: &Call) -> Result<Done> {
+    let moving = &call.console.moving;
+    match (call.form.get("do"), moving.step()) {
+        (_, Step::Runs(..)) => Err(Fault::wrong("An import is running.")),
+        ("forget", _) => {
+            moving.set(Step::Nothing);
+            Ok(Done::said("import", "The uploaded file was discarded."))
+        }
+        ("import", Step::Read(upload, _)) => {
+            begin(call, upload)?;
+            Ok(Done::said("import", BEGUN))
+        }
+        _ => Err(Fault::wrong(format!(
+            "No dump was uploaded to this node, {}. Open the console on the node that received it, or upload it again.",
+            own_name(call)
+        ))),
+    }
+}
+
+/// Starts the import on a detached thread: it may take hours, and must not block shutdown.
+fn begin(call: &Call, upload: Arc<Upload>) -> Result<()> {
+    let console = Arc::clone(&call.console);
+    let caller = Caller {
+        key: None,
+        ..call.caller()
+    };
+    console
+        .moving
+        .set(Step::Runs(READING.into(), Arc::default()));
+    console
+        .moving
+        .set_starter(sign(&call.viewer.token, STARTER, ""));
+    let work = move || {
+        let done = upload.import(&console, &caller);
+        console
+            .moving
+            .set(Step::Over(Arc::new(done), Instant::now()));
+    };
+    let begun = thread::Builder::new().name("import".into()).spawn(work);
+    begun.map_err(|error| {
+        call.console.moving.set(Step::Nothing);
+        Fault::wrong(format!("Cannot start the import: {error}."))
+    })?;
+    Ok(())
+}
+
+/// Handles the dump upload form.
+pub async fn take(call: &mut Call, request: &HttpRequest, payload: Payload) -> Result<Done> {
+    call.check_form("import", "upload")?;
+    let console = Arc::clone(&call.console);
+    let moving = &console.moving;
+    if matches!(moving.step(), Step::Runs(..)) {
+        return Err(Fault::wrong("An import is running."));
+    }
+    let (name, file) = receive(call, request, payload, "dump").await?;
+    let security = call.form.get("security");
+    let security = match security.trim() {
+        "" => None,
+        text => Some(SecurityFile::parse(text).map_err(|error| Fault::wrong(error.to_string()))?),
+    };
+    let options = Options {
+        security,
+        api_access: call.form.has("access"),
+        ..Options::default()
+    };
+    let upload = Arc::new(Upload {
+        name,
+        file,
+        options,
+    });
+    let reading = Arc::clone(&upload);
+    let report = tokio::task::spawn_blocking(move || reading.dump().map(|dump| dump.report));
+    let report = report
+        .await
+        .map_err(|error| Fault::wrong(error.to_string()))?;
+    let mut report = report.map_err(|error| Fault::wrong(format!("{error}.")))?;
+    report.apply_remedies(|key| call.state.properties.value(key).map(str::to_owned));
+    if call.form.has("now") && !report.is_undecided() {
+        begin(call, upload)?;
+        return Ok(Done::said("import", BEGUN));
+    }
+    moving.set(Step::Read(upload, Arc::new(report)));
+    Ok(Done::said("import", "Nothing is changed yet."))
+}

@@ -1,0 +1,225 @@
+//! Console login and logout.
+//!
+//! The console is needed most during an outage, so a node without a quorum verifies the password
+//! against its local state and grants a read-only login.
+
+use std::sync::Arc;
+
+use actix_web::http::{StatusCode, header};
+use actix_web::web::Payload;
+use actix_web::{HttpRequest, HttpResponse};
+use hearth_service::{Caller, Operator, Service, ServiceError};
+use maud::{Markup, html};
+
+use crate::Console;
+use crate::server::cookies::Cookie;
+use crate::server::fields::{Fields, link};
+use crate::server::headers::{html, redirect, response};
+use crate::server::origin;
+use crate::server::request::{Call, VIA};
+use crate::server::router::{Client, problem};
+use crate::ui::errors::Fault;
+use crate::ui::layout;
+
+/// The maximum size of the login form, in bytes.
+const FORM_MAX: usize = 8 * 1024;
+
+/// Redirects to the login page, which returns to the requested page afterwards.
+pub fn needed(service: &Service, request: &HttpRequest, client: &Client) -> HttpResponse {
+    let is_link = request.method() == actix_web::http::Method::GET;
+    if is_link && origin::is_from_elsewhere(service, request) {
+        return again();
+    }
+    if request.path().ends_with("/live") {
+        return response(StatusCode::NO_CONTENT).finish(); // 204 stops `EventSource` from reconnecting
+    }
+    let had_login = Cookie::Login.of(request, client.is_secure).is_some();
+    let query = request.query_string();
+    let name = request.path().trim_start_matches("/console/");
+    let to = if query.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name}?{query}")
+    };
+    let why = if had_login { "ended" } else { "" };
+    redirect(&link("login", &[("to", &to), ("why", why)])).finish()
+}
+
+/// Reloads the page. A cross-site link does not send the `SameSite=Strict` cookie, but the reload
+/// does.
+fn again() -> HttpResponse {
+    let page = "<!doctype html><meta http-equiv=refresh content=0><title>Hearth</title>";
+    html(response(StatusCode::OK), page.to_owned())
+}
+
+pub fn show(request: &HttpRequest, client: &Client) -> HttpResponse {
+    let query = Fields::parse(request.query_string().as_bytes());
+    let message = match query.get("why") {
+        "ended" => Some("Your login has ended."),
+        "out" => Some("You are logged out, on all nodes."),
+        _ => None,
+    };
+    let theme = Cookie::Theme
+        .of(request, client.is_secure)
+        .unwrap_or_default();
+    let message = html! { @if let Some(text) = message { p.notice { (text) } } };
+    page(StatusCode::OK, &theme, query.get("to"), "", message)
+}
+
+fn page(status: StatusCode, theme: &str, to: &str, name: &str, message: Markup) -> HttpResponse {
+    let theme = if matches!(theme, "light" | "dark") {
+        theme
+    } else {
+        ""
+    };
+    let body = html! {
+        body.alone {
+            main {
+                (layout::brand())
+                h1 { "Log in" }
+                div role="status" { (message) }
+                form method="post" action="login" {
+                    input type="hidden" name="to" value=(to);
+                    label for="name" { "Name" }
+                    input id="name" name="name" value=(name) required autocomplete="username" autocapitalize="none" spellcheck="false" autofocus[name.is_empty()];
+                    label for="password" { "Password" }
+                    input id="password" name="password" type="password" required autocomplete="current-password" autofocus[!name.is_empty()];
+                    button.main { "Log in" }
+                }
+                p.quiet { "For administrators of this server." }
+            }
+        }
+    };
+    html(response(status), layout::document("Log in", theme, body))
+}
+
+/// Handles the login form.
+pub async fn enter(
+    console: &Arc<Console>,
+    request: &HttpRequest,
+    payload: Payload,
+    client: &Client,
+) -> HttpResponse {
+    if !origin::is_own_form(&console.service, request) {
+        return problem(StatusCode::FORBIDDEN, "This form comes from another site.");
+    }
+    let patience = console.service.config().limits.request_timeout();
+    let Some(form) = Fields::read(payload, FORM_MAX, patience).await else {
+        return problem(StatusCode::BAD_REQUEST, "This form cannot be read.");
+    };
+    let theme = Cookie::Theme
+        .of(request, client.is_secure)
+        .unwrap_or_default();
+    match console.log_in(&form, client).await {
+        // Always issue a new token, to prevent session fixation.
+        Ok(token) => redirect(own_path(form.get("to")))
+            .append_header((
+                header::SET_COOKIE,
+                Cookie::Login.set(&token, client.is_secure, None),
+            ))
+            .finish(),
+        Err(fault) => {
+            let message = html! { p.notice.failed { (fault.text) } };
+            page(
+                fault.status,
+                &theme,
+                form.get("to"),
+                form.get("name"),
+                message,
+            )
+        }
+    }
+}
+
+/// Restricts the redirect after login to console pages, to prevent an open redirect.
+fn own_path(to: &str) -> &str {
+    let name = to.split('?').next().unwrap_or_default();
+    match super::find(name) {
+        Some(_) if !to.is_empty() && !to.contains(['\r', '\n']) => to,
+        _ => "./",
+    }
+}
+
+impl Console {
+    async fn log_in(&self, form: &Fields, client: &Client) -> Result<String, Fault> {
+        let (name, password) = (form.get("name").trim(), form.get("password"));
+        let (service, address) = (&self.service, client.address);
+        let operator = match service.login_wait(address, Some(name)) {
+            Some(_) => None,
+            None => self.operator(name, password, client).await?,
+        };
+        let Some(operator) = operator else {
+            return Err(match service.login_failed(address, Some(name), VIA).await {
+                Some(seconds) => {
+                    let text = format!("Too many failed logins. Try again in {seconds} s.");
+                    Fault::new(StatusCode::TOO_MANY_REQUESTS, text)
+                }
+                None => {
+                    let text = "Wrong name or password, or this user is not an administrator.";
+                    Fault::new(StatusCode::UNAUTHORIZED, text)
+                }
+            });
+        };
+        let caller = Caller::operator(&operator, client.address, VIA);
+        let name = operator.name;
+        match self.service.begin_login(&caller, name.clone()).await {
+            Err(ServiceError::Unavailable(_)) => Ok(self.begin_alone(name)?),
+            begun => Ok(begun?),
+        }
+    }
+
+    async fn operator(
+        &self,
+        name: &str,
+        password: &str,
+        client: &Client,
+    ) -> Result<Option<Operator>, Fault> {
+        let state = match self.service.read().await {
+            Ok(state) => state,
+            Err(_) => self.service.local(),
+        };
+        let (login, from) = ((name, password), client.address);
+        Ok(self.service.verify_operator(&state, login, from).await?)
+    }
+}
+
+/// Logs out on all nodes.
+pub async fn leave(call: &Call, client: &Client) -> HttpResponse {
+    call.console.end_alone(&call.viewer.token);
+    call.console.moving.forget_login(&call.viewer.token);
+    let ended = call
+        .service()
+        .end_login(&call.caller(), &call.viewer.token)
+        .await;
+    if let Err(error) = ended
+        && call.viewer.reads_only.is_none()
+    {
+        return problem(StatusCode::SERVICE_UNAVAILABLE, &Fault::from(error).text);
+    }
+    redirect("login?why=out")
+        .append_header((
+            header::SET_COOKIE,
+            Cookie::Login.set("", client.is_secure, None),
+        ))
+        .finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn after_the_login_only_a_page_of_the_console_is_shown() {
+        for (to, path) in [
+            ("cluster", "cluster"),
+            ("cluster?x=1", "cluster?x=1"),
+            ("", "./"),
+            ("//evil.example", "./"),
+            ("https://evil.example/", "./"),
+            ("cluster/../../x", "./"),
+            ("\\\\evil.example", "./"),
+        ] {
+            assert_eq!(own_path(to), path, "{to}");
+        }
+    }
+}

@@ -1,0 +1,219 @@
+//! The table of all console pages, with their handlers and required permissions.
+//!
+//! Authorization never depends on matching path patterns. Every page requires a login, a delegated
+//! administrator also needs the scope in the table, and no page exists outside it.
+
+mod about;
+mod announce;
+mod api_keys;
+mod audit;
+pub(crate) mod avatar;
+pub(crate) mod backup;
+mod cluster;
+pub(crate) mod csv_import;
+mod csv_report;
+mod devices;
+mod directory;
+mod files;
+mod group;
+mod groups;
+pub(crate) mod health;
+pub(crate) mod import;
+mod import_report;
+mod jobs;
+mod ldap_managed;
+pub(crate) mod login;
+mod node;
+mod overview;
+mod permissions;
+mod pubsub;
+mod quotas;
+mod room;
+mod rooms;
+mod roster;
+mod search;
+mod sessions;
+mod settings;
+mod shared_groups;
+mod user;
+mod users;
+mod webhooks;
+
+use actix_web::HttpRequest;
+use actix_web::web::Payload;
+use futures_util::future::LocalBoxFuture;
+use hearth_base::scopes::Area::{
+    Audit, Cluster, Groups, Keys, Messages, Properties, PubSub, Rooms, Sessions, Users,
+};
+use maud::Markup;
+
+use super::server::permission::Need::{Everything, Nothing};
+use super::server::permission::{Need, read, write};
+use super::server::request::Call;
+use super::ui::errors::Result;
+
+/// A page's title and content, without the shared layout.
+pub struct Shown {
+    pub title: String,
+    pub main: Markup,
+    /// A page to redirect to instead.
+    pub instead: Option<String>,
+}
+
+impl Shown {
+    pub fn new(title: impl Into<String>, main: Markup) -> Self {
+        Self {
+            title: title.into(),
+            main,
+            instead: None,
+        }
+    }
+
+    pub fn elsewhere(page: String) -> Self {
+        Self {
+            instead: Some(page),
+            ..Self::new("", Markup::default())
+        }
+    }
+}
+
+/// The outcome of a form submission.
+pub enum Done {
+    /// The action was executed. Redirects to `to`, which shows `text` as a flash message.
+    Said {
+        to: String,
+        text: String,
+        undo: Option<Undo>,
+    },
+    /// Shows a page directly, typically a confirmation prompt.
+    Asks(Shown),
+}
+
+impl Done {
+    pub fn said(to: impl Into<String>, text: impl Into<String>) -> Self {
+        Self::Said {
+            to: to.into(),
+            text: text.into(),
+            undo: None,
+        }
+    }
+
+    #[must_use]
+    pub fn or_undo(self, label: &str, page: &str, action: &str, fields: &[(&str, &str)]) -> Self {
+        let Self::Said { to, text, .. } = self else {
+            return self;
+        };
+        let fields = fields
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        let undo = Some(Undo {
+            label: label.to_owned(),
+            page: page.to_owned(),
+            action: action.to_owned(),
+            fields: fields.collect(),
+        });
+        Self::Said { to, text, undo }
+    }
+}
+
+/// A form that undoes an action.
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
+pub struct Undo {
+    pub label: String,
+    pub page: String,
+    pub action: String,
+    pub fields: Vec<(String, String)>,
+}
+
+type Show = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<Shown>>;
+type Act = for<'c> fn(&'c Call) -> LocalBoxFuture<'c, Result<Done>>;
+type Take = for<'c> fn(&'c mut Call, &'c HttpRequest, Payload) -> LocalBoxFuture<'c, Result<Done>>;
+
+pub struct Page {
+    /// The path relative to the console.
+    pub name: &'static str,
+    /// The navigation entry that the page belongs to.
+    pub tab: &'static str,
+    /// The permission that a delegated administrator needs to see the page.
+    pub needs: Need,
+    show: Show,
+    pub act: Option<Act>,
+    /// Handles a form with a file upload.
+    pub take: Option<Take>,
+}
+
+impl Page {
+    /// # Errors
+    /// The page's subject does not exist, or the viewer may not see it.
+    pub async fn show(&self, call: &Call) -> Result<Shown> {
+        call.check(self.needs)?;
+        (self.show)(call).await
+    }
+}
+
+macro_rules! page {
+    ($name:literal in $tab:literal, $needs:expr; $show:path $(, $act:path $(, $take:path)?)?) => {
+        Page {
+            name: $name,
+            tab: $tab,
+            needs: $needs,
+            show: |call| Box::pin($show(call)),
+            act: page!(@act $($act)?),
+            take: page!(@take $($($take)?)?),
+        }
+    };
+    (@act) => { None };
+    (@act $act:path) => { Some(|call| Box::pin($act(call))) };
+    (@take) => { None };
+    (@take $take:path) => { Some(|call, request, payload| Box::pin($take(call, request, payload))) };
+}
+
+/// The entries of the navigation bar.
+pub const TABS: &[(&str, &str)] = &[
+    ("", "Overview"),
+    ("cluster", "Cluster"),
+    ("sessions", "Sessions"),
+    ("rooms", "Rooms"),
+    ("users", "Users"),
+    ("groups", "Groups"),
+    ("audit", "Audit"),
+    ("settings", "Settings"),
+    ("keys", "API keys"),
+];
+
+pub const PAGES: &[Page] = &[
+    page!("" in "", Nothing; overview::show),
+    page!("cluster" in "cluster", read(Cluster); cluster::show, cluster::act),
+    page!("node" in "cluster", read(Cluster); node::show, node::act),
+    page!("import" in "cluster", Everything; import::show, import::act, import::take),
+    page!("jobs" in "cluster", Nothing; jobs::show, jobs::act),
+    page!("sessions" in "sessions", read(Sessions); sessions::show, sessions::act),
+    page!("rooms" in "rooms", read(Rooms); rooms::show),
+    page!("new-room" in "rooms", write(Rooms); rooms::new, rooms::create),
+    page!("room" in "rooms", read(Rooms); room::show, room::act),
+    page!("pubsub" in "rooms", read(PubSub); pubsub::show, pubsub::act),
+    page!("users" in "users", read(Users); users::show),
+    page!("files" in "users", read(Users); files::show, files::act),
+    page!("quotas" in "users", read(Users); quotas::show),
+    page!("new-user" in "users", write(Users); users::new, users::create),
+    page!("user-list" in "users", write(Users); csv_import::show, csv_import::act, csv_import::take),
+    page!("user" in "users", read(Users); user::show, user::act),
+    page!("groups" in "groups", read(Groups); groups::show),
+    page!("new-group" in "groups", write(Groups); groups::new, groups::create),
+    page!("group" in "groups", read(Groups); group::show, group::act),
+    page!("audit" in "audit", read(Audit); audit::show, audit::act),
+    page!("settings" in "settings", read(Properties); settings::show),
+    page!("setting" in "settings", read(Properties); settings::one, settings::act),
+    page!("directory" in "settings", Everything; directory::show, directory::act),
+    page!("keys" in "keys", read(Keys); api_keys::show, api_keys::act),
+    page!("new-key" in "keys", write(Keys); api_keys::new, api_keys::create),
+    page!("webhooks" in "keys", Everything; webhooks::show, webhooks::act),
+    page!("new-webhook" in "keys", Everything; webhooks::new, webhooks::create),
+    page!("announce" in "about", write(Messages); announce::show, announce::act),
+    page!("about" in "about", Nothing; about::show),
+    page!("find" in "find", Nothing; search::show),
+];
+
+pub fn find(name: &str) -> Option<&'static Page> {
+    PAGES.iter().find(|page| page.name == name)
+}

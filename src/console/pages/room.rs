@@ -1,0 +1,418 @@
+//! The page of one room: occupants, settings, affiliations and recent messages.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Resource};
+use hearth_base::scopes::Area;
+use hearth_service::pubsub::pictures_of;
+use hearth_service::rooms::{GrantOptions, Named, NamedRoom};
+use hearth_state::Item;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{Address, Occupant, Password, Role, Room, Settings};
+use maud::{Markup, html};
+
+use super::{Done, Shown};
+use super::{audit, rooms};
+use crate::server::edit_conflict;
+use crate::server::fields::{Fields, link};
+use crate::server::permission::Tab;
+use crate::server::request::Call;
+use crate::ui::errors::{Fault, Result};
+use crate::ui::format::{count, number, time};
+
+const TABS: &[Tab] = &[
+    ("", "Occupants", Area::Rooms),
+    ("settings", "Settings", Area::Rooms),
+    ("people", "Affiliations", Area::Rooms),
+    ("words", "Recent messages", Area::Messages),
+    ("history", "History", Area::Audit),
+];
+
+/// A boolean setting: its form field, its label, and an accessor.
+type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
+
+/// The boolean settings.
+const SWITCHES: [Switch; 10] = [
+    ("persistent", "Stays when the last occupant leaves", |s| {
+        &mut s.persistent
+    }),
+    ("public", "Is listed publicly", |s| &mut s.public),
+    ("members_only", "Only members may enter", |s| {
+        &mut s.members_only
+    }),
+    ("moderated", "Only those with voice may speak", |s| {
+        &mut s.moderated
+    }),
+    ("log", "Messages are archived", |s| &mut s.log_enabled),
+    ("invite", "Occupants may invite others", |s| {
+        &mut s.can_occupants_invite
+    }),
+    ("subject", "Occupants may change the subject", |s| {
+        &mut s.can_occupants_change_subject
+    }),
+    ("nick", "Occupants may change their nicknames", |s| {
+        &mut s.can_change_nickname
+    }),
+    ("jid", "Real JIDs are visible to all occupants", |s| {
+        &mut s.can_anyone_discover_jid
+    }),
+    ("register", "Users may register", |s| {
+        &mut s.registration_enabled
+    }),
+];
+
+/// The room that the page is about.
+fn named(call: &Call) -> Result<(Address, &Arc<Room>)> {
+    let text = call.query.get("name");
+    let jid = BareJid::parse(text).map_err(|_| Fault::missing("room", text))?;
+    let found = NamedRoom::new(
+        jid.domain(),
+        jid.node().unwrap_or_default(),
+        call.service().domain(),
+    );
+    found
+        .find(&call.state)
+        .map_err(|_| Fault::missing("room", text))
+}
+
+pub async fn show(call: &Call) -> Result<Shown> {
+    let (address, room) = named(call)?;
+    let jid = address.jid();
+    let tabs = call.tabs("room", &jid, TABS)?;
+    if call.query.get("do") == "destroy" && call.may_send("room", "destroy") {
+        return Ok(destruction(call, &jid, room));
+    }
+    let content = match call.query.get("tab") {
+        "settings" => settings(call, &address, room),
+        "people" => affiliations(call, &jid, room),
+        "words" => words(room),
+        "history" => audit::about(call, &address.room).await?,
+        _ => inside(call, &address, room),
+    };
+    let subject = room.subject.as_ref().map(|subject| subject.text.as_ref());
+    let main = html! {
+        h1 {
+            @if has_picture(call, &address) { img.avatar src=(link("avatar", &[("room", &jid)])) alt=""; " " }
+            (address.room) " " small { (address.service) " " (rooms::rights(room)) }
+        }
+        @if let Some(subject) = subject { p { "Subject: " (subject) } }
+        (tabs)
+        (content)
+    };
+    Ok(Shown::new(format!("{} · Rooms", address.room), main))
+}
+
+fn has_picture(call: &Call, address: &Address) -> bool {
+    pictures_of(&call.state, address).next().is_some()
+}
+
+fn inside(call: &Call, address: &Address, room: &Room) -> Markup {
+    let jid = &address.jid();
+    let occupants = room.occupants();
+    let may_change = call.may_send("room", "role");
+    let table = html! {
+        div.scroll { table {
+            thead { tr {
+                @if may_change { th.tick-cell { span.unseen { "Select" } } }
+                th { "Nickname" } th { "User" } th { "Role" } th.less { "Affiliation" } th.less { "Node" }
+            } }
+            tbody { @for one in &occupants { (occupant(call, one, may_change)) } }
+        } }
+    };
+    html! {
+        p { (call.value("inside", count(occupants.len(), "occupant", "occupants"))) " " button type="button" id="news" hidden data-spare="0" {} }
+        @if occupants.is_empty() { p.empty { "The room is empty." } } @else if !may_change {
+            (table)
+        } @else {
+            form method="post" action="room" {
+                (call.hidden("role"))
+                input type="hidden" name="name" value=(jid);
+                (table)
+                div.tools {
+                    label for="reason" { "Reason" }
+                    input id="reason" type="text" name="reason" maxlength="1000" autocomplete="off";
+                    @for (value, label) in [("", "Kick"), ("visitor", "Revoke voice"), ("participant", "Grant voice"), ("moderator", "Make moderator")] {
+                        button name="role" value=(value) disabled[call.viewer.reads_only.is_some()] { (label) }
+                    }
+                }
+            }
+        }
+        (call.form("tools", "room", "invite", html! {
+            input type="hidden" name="name" value=(jid);
+            input type="text" name="who" value=(call.filled("who", "")) aria-label="User or group" placeholder="User or group" required autocapitalize="none";
+            input type="text" name="why" value=(call.filled("why", "")) aria-label="Message" placeholder="Message (optional)" maxlength="1000" autocomplete="off";
+            (call.button("", "Invite"))
+        }))
+        div.tools {
+            @if has_picture(call, address) { (call.act("room", "remove-picture", &[("name", jid)], "Remove the picture")) }
+            @if may_change { a.button href=(link("room", &[("name", jid), ("do", "destroy")])) { "Destroy the room…" } }
+        }
+    }
+}
+
+fn occupant(call: &Call, one: &Occupant, tick: bool) -> Markup {
+    let user = one.session.node().unwrap_or_default();
+    let id = |what: &str| format!("{what}{}", one.serial);
+    html! {
+        tr id=(call.row(id("o"))) {
+            @if tick { td.tick-cell { input type="checkbox" name="nick" value=(one.nick.as_str()) aria-label={ "Select " (one.nick.as_str()) }; } }
+            (call.cell(&id("n"), "", one.nick.as_str()))
+            td { (call.anchor(&link("user", &[("name", user)]), user)) }
+            (call.cell(&id("r"), "", one.role.as_str()))
+            (call.cell(&id("a"), "less", one.affiliation.map_or("none", Affiliation::as_str)))
+            td.less { (call.console.node_name(&call.state, one.node)) }
+        }
+    }
+}
+
+fn settings(call: &Call, address: &Address, room: &Room) -> Markup {
+    let now = &room.settings;
+    if !call.may_send("room", "settings") {
+        return html! { pre { (described(now)) } };
+    }
+    let was_sent = call.form.has("title");
+    html! {
+        form.form method="post" action="room" {
+            (call.hidden("settings"))
+            (edit_conflict::mark(call, &Item::Room(address.clone()), &described(now)))
+            input type="hidden" name="name" value=(address.jid());
+            input type="hidden" name="tab" value="settings";
+            label for="title" { "Title" }
+            input id="title" name="title" value=(call.filled("title", now.natural_name.as_deref().unwrap_or_default())) maxlength="1000" autocomplete="off";
+            label for="description" { "Description" }
+            textarea id="description" name="description" rows="3" maxlength="4000" { (call.filled("description", now.description.as_deref().unwrap_or_default())) }
+            label for="most" { "Maximum occupants" }
+            input id="most" name="most" type="number" min="0" value=(call.filled("most", &now.max_users.to_string())) aria-describedby="most-hint";
+            p.hint id="most-hint" { "0 means that there is no limit." }
+            label for="password" { "Password" }
+            input id="password" name="password" type="password" autocomplete="new-password" aria-describedby="password-hint";
+            p.hint id="password-hint" { "Leave it empty to keep the old one." }
+            @if now.needed_password().is_some() { label.tick { input type="checkbox" name="open" checked[call.form.has("open")]; "Remove the password" } }
+            @for (key, label, of) in SWITCHES {
+                @let is_on = if was_sent { call.form.has(key) } else { *of(&mut Settings::clone(now)) };
+                label.tick { input type="checkbox" name=(key) checked[is_on]; (label) }
+            }
+            (call.button("main", "Save"))
+        }
+    }
+}
+
+fn affiliations(call: &Call, jid: &BareJid, room: &Room) -> Markup {
+    const SHOWN_MAX: usize = 500;
+    let server = call.service().domain();
+    let all = room.affiliations.in_order();
+    let about = |who: &str, affiliation: Affiliation| {
+        [
+            ("name", jid.to_string()),
+            ("tab", "people".into()),
+            ("who", who.to_owned()),
+            ("affiliation", affiliation.as_str().to_owned()),
+        ]
+    };
+    html! {
+        div.scroll { table {
+            thead { tr { th { "User or group" } th { "Affiliation" } th { span.unseen { "Actions" } } } }
+            tbody { @for (who, affiliation) in all.iter().take(SHOWN_MAX) {
+                @let who = who.jid(server);
+                @let fields = about(&who, *affiliation);
+                @let fields = fields.each_ref().map(|(name, value)| (*name, value.as_str()));
+                tr { td { (who) } td { (affiliation.as_str()) } td { (call.act("room", "revoke", &fields, "Remove")) } }
+            } }
+        } }
+        (call.form("tools", "room", "grant", html! {
+            input type="hidden" name="name" value=(jid);
+            input type="hidden" name="tab" value="people";
+            input type="text" name="who" aria-label="User or group" placeholder="User or group" required;
+            select name="affiliation" aria-label="Affiliation" {
+                @for affiliation in Affiliation::ALL { option value=(affiliation.as_str()) { (affiliation.as_str()) } }
+            }
+            (call.button("", "Add"))
+        }))
+    }
+}
+
+fn words(room: &Room) -> Markup {
+    html! {
+        @if room.history.is_empty() { p.empty { "No messages yet." } } @else {
+            div.scroll { table {
+                thead { tr { th { "Time" } th { "Nickname" } th { "Message" } } }
+                tbody { @for message in room.history.iter().rev() {
+                    tr { td.time { (time(message.at)) } td { b { (message.nick.as_str()) } } td { (message.body) } }
+                } }
+            } }
+        }
+    }
+}
+
+fn destruction(call: &Call, jid: &BareJid, room: &Room) -> Shown {
+    let name = jid.node().unwrap_or_default();
+    let main = html! {
+        h1 { "Destroy " (name) "?" }
+        p { "This cannot be undone. Destroying the room removes:" }
+        ul {
+            li { "occupants: " b { (number(room.iter().count() as u64)) } }
+            li { "affiliations: " b { (number(room.affiliations.len() as u64)) } }
+            li { "its discussion history: " b { (count(room.history.len(), "message", "messages")) } }
+        }
+        form.form method="post" action="room" {
+            (call.hidden("destroy"))
+            input type="hidden" name="name" value=(jid);
+            label for="reason" { "Reason, shown to occupants" }
+            input id="reason" name="reason" value=(call.filled("reason", "")) autofocus maxlength="1000" autocomplete="off";
+            label for="other" { "Alternate room" }
+            input id="other" name="other" value=(call.filled("other", "")) placeholder={ "name@" (jid.domain()) } autocomplete="off" autocapitalize="none";
+            label for="typed" { "Type " b { (name) } " to confirm" }
+            input id="typed" name="typed" required autocomplete="off" autocapitalize="none" spellcheck="false";
+            (call.button("danger", &format!("Destroy {name}"))) " "
+            a.button href=(link("room", &[("name", jid)])) { "Cancel" }
+        }
+    };
+    Shown::new(format!("Destroy {name}"), main)
+}
+
+pub async fn act(call: &Call) -> Result<Done> {
+    let text = call.form.get("name");
+    let jid = BareJid::parse(text).map_err(|_| Fault::missing("room", text))?;
+    let name = jid.node().unwrap_or_default();
+    let room = NamedRoom::new(jid.domain(), name, call.service().domain());
+    let page = link("room", &[("name", &jid), ("tab", call.form.get("tab"))]);
+    let (service, caller) = (call.service(), call.caller());
+    let who = call.form.get("who");
+    let affiliation = || {
+        let given = call.form.get("affiliation");
+        let known = Affiliation::ALL
+            .into_iter()
+            .find(|one| one.as_str() == given);
+        known.ok_or_else(|| Fault::missing("affiliation", given))
+    };
+    match call.form.get("do") {
+        "role" => set_role(call, &room, page).await,
+        "settings" => save(call, &room, page).await,
+        "grant" => {
+            let options = GrantOptions {
+                affiliation: affiliation()?,
+                replace: false,
+                invite: false,
+            };
+            service
+                .grant_affiliation(&caller, &room, options, &[Named::Any(who)])
+                .await?;
+            Ok(Done::said(
+                page,
+                format!("{who} is {} of {name}.", options.affiliation.as_str()),
+            ))
+        }
+        "invite" => {
+            let why = Some(call.form.get("why")).filter(|why| !why.is_empty());
+            let invited = [who.to_owned()];
+            service
+                .invite(&caller, &room, &invited, why.map(Into::into))
+                .await?;
+            Ok(Done::said(page, format!("{who} is invited to {name}.")))
+        }
+        "revoke" => {
+            let old = affiliation()?;
+            service
+                .revoke_affiliation(&caller, &room, old, Named::Any(who))
+                .await?;
+            let text = format!("{who} is no longer {} of {name}.", old.as_str());
+            let fields = [
+                ("name", jid.as_str()),
+                ("tab", "people"),
+                ("who", who),
+                ("affiliation", old.as_str()),
+            ];
+            Ok(Done::said(page, text).or_undo("Undo", "room", "grant", &fields))
+        }
+        "remove-picture" => {
+            let (address, _) = room.find(&call.state)?;
+            service.remove_room_vcard(&caller, address).await?;
+            let text = format!("The picture of {name} is removed.");
+            Ok(Done::said(page, text))
+        }
+        "destroy" if call.form.get("typed").trim() != name => Err(Fault::wrong(format!(
+            "The name that you typed is not {name}."
+        ))),
+        "destroy" => {
+            let other = Some(call.form.get("other")).filter(|other| !other.is_empty());
+            let other = other.map(|other| {
+                BareJid::parse(other)
+                    .map_err(|_| Fault::wrong(format!("“{other}” is not the address of a room.")))
+            });
+            let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
+            service
+                .replace_room(&caller, &room, reason.map(Into::into), other.transpose()?)
+                .await?;
+            Ok(Done::said(
+                "rooms",
+                format!("The room {name} is destroyed."),
+            ))
+        }
+        _ => Err(Fault::unknown_form()),
+    }
+}
+
+async fn set_role(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Done> {
+    let nicks = call
+        .form
+        .all("nick")
+        .filter_map(|nick| Resource::parse(nick).ok());
+    let nicks: Vec<Resource> = nicks.collect();
+    if nicks.is_empty() {
+        return Err(Fault::wrong("No occupants are selected."));
+    }
+    let role = Role::from_name(call.form.get("role"));
+    let reason = Some(call.form.get("reason")).filter(|reason| !reason.is_empty());
+    let who = count(nicks.len(), "occupant", "occupants");
+    call.service()
+        .set_roles(&call.caller(), room, nicks, role, reason.map(Into::into))
+        .await?;
+    let text = match role {
+        Some(role) => format!("New role for {who}: {}.", role.as_str()),
+        None => format!("Removed {who} from the room."),
+    };
+    Ok(Done::said(page, text))
+}
+
+/// The settings in readable form, one per line.
+fn described(settings: &Settings) -> String {
+    let values = settings.values();
+    let lines = values
+        .iter()
+        .map(|(name, value)| format!("{name}: {value}"));
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+async fn save(call: &Call, room: &NamedRoom<'_>, page: String) -> Result<Done> {
+    let (address, stored) = room.find(&call.state)?;
+    let caller = edit_conflict::unless_changed(call, Item::Room(address));
+    let settings = filled(&call.form, &stored.settings)?;
+    call.service()
+        .set_room_settings(&caller, room, settings)
+        .await?;
+    Ok(Done::said(page, "The settings are saved."))
+}
+
+fn filled(form: &Fields, old: &Settings) -> Result<Settings> {
+    let mut settings = old.clone();
+    for (key, _, of) in SWITCHES {
+        *of(&mut settings) = form.has(key);
+    }
+    let text = |name: &str| {
+        Some(form.get(name))
+            .filter(|text| !text.trim().is_empty())
+            .map(Into::into)
+    };
+    settings.natural_name = text("title");
+    settings.description = text("description");
+    let most = form.get("most");
+    settings.max_users = most
+        .parse()
+        .map_err(|_| Fault::wrong(format!("“{most}” is not a number of occupants.")))?;
+    match form.get("password") {
+        _ if form.has("open") => settings.password = None,
+        "" => {}
+        password => settings.password = Some(Password::new(password)),
+    }
+    Ok(settings)
+}

@@ -1,0 +1,135 @@
+//! Global search: users by any substring of their name or email address, everything else by name
+//! prefix.
+
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::properties::registry::REGISTRY;
+use hearth_service::users::lookup::Words;
+use hearth_state::pubsub::service;
+use maud::{Markup, html};
+
+use super::Shown;
+use crate::server::fields::link;
+use crate::server::request::Call;
+use crate::ui::errors::Result;
+use crate::ui::listing::look;
+
+/// The maximum number of results of each kind.
+const SHOWN_MAX: usize = 10;
+
+pub async fn show(call: &Call) -> Result<Shown> {
+    let text = call.query.get("q").trim();
+    let lower = text.to_lowercase();
+    // For a JID, search by its localpart.
+    let name = BareJid::parse(text)
+        .ok()
+        .and_then(|jid| jid.node().map(str::to_owned))
+        .unwrap_or_else(|| lower.clone());
+    let state = &call.state;
+    if let Some(page) = exact(call, text).filter(|page| call.may_open(page)) {
+        return Ok(Shown::elsewhere(page));
+    }
+    let users = people(call, &name, text).await;
+    let rooms = state.services.iter().flat_map(|(domain, _)| {
+        let rooms = state.rooms.beginning(domain, &name, "");
+        rooms.map(move |(room, _)| format!("{room}@{domain}"))
+    });
+    let rooms = rooms
+        .take(SHOWN_MAX)
+        .map(|jid| (jid.clone(), link("room", &[("name", &jid)])))
+        .collect();
+    let groups = state.groups.beginning(text, "").take(SHOWN_MAX);
+    let groups = groups
+        .map(|(name, _)| (name.to_string(), link("group", &[("name", name)])))
+        .collect();
+    let nodes = call.console.overview().await;
+    let nodes = nodes.members.iter().map(|member| {
+        (
+            super::health::name(member),
+            format!("node?id={}", member.id),
+        )
+    });
+    let nodes = nodes
+        .filter(|(name, _)| name.to_lowercase().starts_with(&lower))
+        .collect();
+    let settings = REGISTRY
+        .keys()
+        .filter(|key| !lower.is_empty() && has_part(key, &lower));
+    let settings = settings
+        .take(SHOWN_MAX)
+        .map(|key| ((*key).to_owned(), link("setting", &[("key", key)])))
+        .collect();
+    let found = [
+        ("Users", users),
+        ("Rooms", rooms),
+        ("Groups", groups),
+        ("Nodes", nodes),
+        ("Settings", settings),
+    ];
+    let found = found.map(|(kind, mut found): (_, Vec<(String, String)>)| {
+        found.retain(|(_, href)| call.may_open(href));
+        (kind, found)
+    });
+    let is_empty = found.iter().all(|(_, found)| found.is_empty());
+    let main = html! {
+        h1 { "“" (text) "”" }
+        @if is_empty { p.empty { "No results. Users match on any part of their name or email address; everything else matches on the start of its name." } }
+        @for (kind, found) in &found { (list(kind, found)) }
+    };
+    Ok(Shown::new(format!("{text} · Search"), main))
+}
+
+/// Finds users. Username prefix matches come first.
+async fn people(call: &Call, beginning: &str, text: &str) -> Vec<(String, String)> {
+    let users = &call.state.users;
+    let first = users.beginning(beginning, "").take(SHOWN_MAX);
+    let mut names: Vec<Localpart> = first.map(|(name, _)| name.clone()).collect();
+    if names.len() < SHOWN_MAX && !text.is_empty() {
+        let words = Words::new(text);
+        let others = users.beginning("", "");
+        let others = others.map(|(name, user)| words.fits(name, user).then_some(name));
+        look(others, |name| {
+            if !names.contains(name) {
+                names.push(name.clone());
+            }
+            names.len() == SHOWN_MAX
+        })
+        .await;
+    }
+    let shown = |name: &Localpart| {
+        let full = users.get(name).and_then(|user| user.name.as_deref());
+        let full = full.filter(|full| !full.is_empty());
+        let text = full.map_or_else(|| name.to_string(), |full| format!("{name} ({full})"));
+        (text, link("user", &[("name", name)]))
+    };
+    names.iter().map(shown).collect()
+}
+
+/// Whether any `.`- or `-`-separated segment of the key starts with `prefix`.
+fn has_part(key: &str, beginning: &str) -> bool {
+    let key = key.to_lowercase();
+    key.split(['.', '-'])
+        .any(|part| part.starts_with(beginning))
+}
+
+/// The page of the user, room or PubSub service with exactly this JID.
+fn exact(call: &Call, text: &str) -> Option<String> {
+    let jid = BareJid::parse(text).ok()?;
+    if let Some(user) = jid.local_user(call.service().domain()) {
+        let is_there = call.state.users.contains(&user);
+        return is_there.then(|| link("user", &[("name", &user)]));
+    }
+    if service(call.service().domain()).as_ref() == Some(&jid) {
+        return Some("pubsub".to_owned());
+    }
+    let room = call.state.rooms.get(jid.domain(), jid.node()?);
+    room.map(|_| link("room", &[("name", &jid)]))
+}
+
+fn list(kind: &str, found: &[(String, String)]) -> Markup {
+    html! {
+        @if !found.is_empty() {
+            h2 { (kind) }
+            ul.found { @for (name, href) in found { li { a href=(href) { (name) } } } }
+        }
+    }
+}

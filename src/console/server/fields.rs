@@ -1,0 +1,59 @@
+//! URL-encoded query and form fields.
+
+use std::time::Duration;
+
+use actix_web::web::Payload;
+use hearth_http::reading;
+
+/// Name-value pairs in their original order. A name can repeat.
+#[derive(Clone, Debug, Default)]
+pub struct Fields(Vec<(String, String)>);
+
+impl Fields {
+    pub fn parse(encoded: &[u8]) -> Self {
+        Self(form_urlencoded::parse(encoded).into_owned().collect())
+    }
+
+    pub fn add(&mut self, name: String, value: String) {
+        self.0.push((name, value));
+    }
+
+    /// The first value; empty if there is none.
+    pub fn get(&self, name: &str) -> &str {
+        self.find(name).unwrap_or_default()
+    }
+
+    pub fn find(&self, name: &str) -> Option<&str> {
+        let mut found = self.0.iter().filter(|(key, _)| key == name);
+        found.next().map(|(_, value)| value.as_str())
+    }
+
+    pub fn all<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s str> {
+        let found = self.0.iter().filter(move |(key, _)| key == name);
+        found.map(|(_, value)| value.as_str())
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.find(name).is_some()
+    }
+
+    /// Reads a form body of at most `max_bytes` bytes.
+    pub async fn read(payload: Payload, most: usize, patience: Duration) -> Option<Self> {
+        let body = reading::read_unannounced(payload, most, patience).await;
+        body.ok().map(|body| Self::parse(&body))
+    }
+}
+
+/// A page's URL, relative to the console: `user?name=ann`.
+pub fn link(page: &str, fields: &[(&str, &str)]) -> String {
+    if fields.is_empty() {
+        return page.to_owned();
+    }
+    let mut query = form_urlencoded::Serializer::new(String::new());
+    let given = fields.iter().filter(|(_, value)| !value.is_empty());
+    query.extend_pairs(given);
+    match query.finish() {
+        query if query.is_empty() => page.to_owned(),
+        query => format!("{page}?{query}"),
+    }
+}

@@ -1,0 +1,276 @@
+//! Receives a `multipart/form-data` upload (RFC 7578), streaming the file to disk.
+
+use std::path::Path;
+use std::time::Duration;
+
+use actix_web::HttpRequest;
+use actix_web::http::{StatusCode, header};
+use actix_web::web::Payload;
+use futures_util::StreamExt;
+use hearth_base::telemetry::metrics::process::disk;
+use hearth_migrate::scratch;
+use tokio::fs::File;
+use tokio::io::AsyncWriteExt;
+use tokio::time::timeout;
+
+use super::cookies::is_signed;
+use super::fields::Fields;
+use super::origin;
+use super::request::{Call, FORM};
+use crate::ui::errors::{Fault, Result};
+
+/// The maximum file size, in bytes.
+const FILE_MAX: u64 = 64 << 30;
+/// The maximum size of a part's headers and of a non-file value, in bytes.
+const TEXT_MAX: usize = 256 << 10;
+/// How long the browser may go without sending data.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// The disk size divided by this must stay free.
+const LEFT_FREE: u64 = 10;
+/// The cap on that reserve, in bytes.
+const LEFT_FREE_MAX: u64 = 10 << 30;
+/// How many bytes are written between checks of the free disk space.
+const LOOK: u64 = 64 << 20;
+
+/// The uploaded file's name, and the temporary file.
+pub type Received = (String, std::fs::File);
+
+/// Whether the request is a form with a file.
+pub fn has_file(request: &HttpRequest) -> bool {
+    boundary(request).is_some()
+}
+
+/// Reads a form in which `file_field` is a file, and stores the other fields in `call`. They must
+/// come first, because they include the CSRF token.
+///
+/// # Errors
+/// The form is malformed or too large, or fails the CSRF check.
+pub async fn receive(
+    call: &mut Call,
+    request: &HttpRequest,
+    mut payload: Payload,
+    large: &str,
+) -> Result<Received> {
+    let is_own_form = origin::is_own_form(call.service(), request);
+    let is_own = |fields: &Fields| {
+        is_own_form && is_signed(&call.viewer.token, FORM, "", fields.get("token"))
+    };
+    let broken = || Fault::wrong("The upload was incomplete. Try again.");
+    let mut parts = Parts::new(&boundary(request).ok_or_else(broken)?);
+    let (mut fields, mut file) = (Fields::default(), None::<(String, File, u64)>);
+    let (mut name, mut value, mut is_large) = (String::new(), Vec::new(), false);
+    while let Ok(Some(piece)) = timeout(PATIENCE, payload.next()).await {
+        parts.add(&piece.map_err(|_| broken())?);
+        while let Some(found) = parts.take().ok_or_else(broken)? {
+            match found {
+                Found::Begin(head) => {
+                    is_large = head.name == large;
+                    if is_large {
+                        if !is_own(&fields) {
+                            let text = "This form comes from another site or from an earlier login. Reload the page and try again.";
+                            return Err(Fault::new(StatusCode::FORBIDDEN, text));
+                        }
+                        let created = scratch::create().map_err(|error| full(&error))?;
+                        file = Some((head.file, File::from_std(created), 0));
+                    }
+                    name = head.name;
+                }
+                Found::Bytes(bytes) if is_large => {
+                    if let Some((_, file, size)) = &mut file {
+                        let before = *size;
+                        *size += bytes.len() as u64;
+                        if before / LOOK != *size / LOOK || before == 0 {
+                            check_space(*size)?;
+                        }
+                        file.write_all(&bytes).await.map_err(|error| full(&error))?;
+                    }
+                }
+                Found::Bytes(bytes) => {
+                    value.extend(bytes);
+                    if value.len() > TEXT_MAX {
+                        return Err(broken());
+                    }
+                }
+                Found::End if is_large => {}
+                Found::End => {
+                    let value = std::mem::take(&mut value);
+                    fields.add(
+                        std::mem::take(&mut name),
+                        String::from_utf8_lossy(&value).into(),
+                    );
+                }
+            }
+        }
+        if parts.is_over {
+            call.form = fields;
+            return finish(file).await;
+        }
+    }
+    Err(broken())
+}
+
+async fn finish(file: Option<(String, File, u64)>) -> Result<Received> {
+    let (name, mut file, _) = file.ok_or_else(|| Fault::wrong("No file was uploaded."))?;
+    file.flush().await.map_err(|error| full(&error))?;
+    Ok((name, file.into_std().await))
+}
+
+fn full(error: &std::io::Error) -> Fault {
+    Fault::wrong(format!("Cannot store the file on this node: {error}."))
+}
+
+/// Rejects an upload that is too large or would fill the disk, which would stop the node.
+fn check_space(size: u64) -> Result<()> {
+    let space = disk(Path::new(&scratch::folder()));
+    let is_tight = space.is_some_and(|[free, size]| free < (size / LEFT_FREE).min(LEFT_FREE_MAX));
+    if size <= FILE_MAX && !is_tight {
+        return Ok(());
+    }
+    let text = "This node does not have enough disk space for the file. Use hearth import on another machine.";
+    Err(Fault::wrong(text))
+}
+
+fn boundary(request: &HttpRequest) -> Option<String> {
+    let kind = request.headers().get(header::CONTENT_TYPE)?.to_str().ok()?;
+    let (_, boundary) = kind
+        .strip_prefix("multipart/form-data")?
+        .split_once("boundary=")?;
+    let boundary = boundary.split(';').next()?.trim().trim_matches('"');
+    (1..=70)
+        .contains(&boundary.len())
+        .then(|| boundary.to_owned())
+}
+
+/// The headers of a part.
+#[derive(Debug, PartialEq, Eq)]
+struct Head {
+    name: String,
+    /// The file name; empty if the part is not a file.
+    file: String,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Found {
+    Begin(Head),
+    Bytes(Vec<u8>),
+    End,
+}
+
+/// An incremental multipart parser.
+struct Parts {
+    /// The delimiter before each part and after the last one.
+    border: Vec<u8>,
+    buffer: Vec<u8>,
+    is_inside: bool,
+    is_over: bool,
+}
+
+impl Parts {
+    fn new(boundary: &str) -> Self {
+        Self {
+            border: format!("\r\n--{boundary}").into_bytes(),
+            buffer: b"\r\n".to_vec(), // the first delimiter has no leading CRLF
+            is_inside: false,
+            is_over: false,
+        }
+    }
+
+    fn add(&mut self, bytes: &[u8]) {
+        self.buffer.extend_from_slice(bytes);
+    }
+
+    /// The next event, if enough input is buffered. The outer `None` means malformed input.
+    fn take(&mut self) -> Option<Option<Found>> {
+        if self.is_over {
+            return Some(None);
+        }
+        let border = self.border.len();
+        if !self.is_inside {
+            return self.begin();
+        }
+        if self.buffer.starts_with(&self.border) {
+            self.is_inside = false;
+            return Some(Some(Found::End));
+        }
+        let found = self
+            .buffer
+            .windows(border)
+            .position(|bytes| bytes == self.border);
+        let end = found.unwrap_or_else(|| self.buffer.len().saturating_sub(border - 1));
+        if end == 0 {
+            return Some(None);
+        }
+        let rest = self.buffer.split_off(end);
+        let bytes = std::mem::replace(&mut self.buffer, rest);
+        Some(Some(Found::Bytes(bytes)))
+    }
+
+    /// Reads a delimiter and the headers of the part that follows.
+    fn begin(&mut self) -> Option<Option<Found>> {
+        const END: &[u8] = b"\r\n\r\n";
+        let border = self.border.len();
+        if self.buffer.len() < border + 2 {
+            return Some(None);
+        }
+        let behind = self.buffer.strip_prefix(&*self.border)?;
+        if behind.starts_with(b"--") {
+            self.is_over = true;
+            return Some(None);
+        }
+        let Some(end) = behind.windows(END.len()).position(|bytes| bytes == END) else {
+            return (behind.len() <= TEXT_MAX).then_some(None);
+        };
+        let head = String::from_utf8_lossy(&behind[..end]).into_owned();
+        self.buffer.drain(..border + end + END.len());
+        self.is_inside = true;
+        let value = |name: &str| {
+            let (_, rest) = head.split_once(&format!("; {name}=\""))?;
+            // Browsers write a quote in a name as %22.
+            rest.split('"').next().map(str::to_owned)
+        };
+        let name = value("name")?;
+        let file = value("filename").unwrap_or_default();
+        Some(Some(Found::Begin(Head { name, file })))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    /// The names and bodies of the parts, or `None` if the form is malformed or incomplete.
+    fn read<'b>(pieces: impl Iterator<Item = &'b [u8]>) -> Option<Vec<(String, Vec<u8>)>> {
+        let mut parts = Parts::new("b0");
+        let mut all = Vec::new();
+        for piece in pieces {
+            parts.add(piece);
+            while let Some(found) = parts.take()? {
+                match (found, all.last_mut()) {
+                    (Found::Begin(head), _) => all.push((head.name, Vec::new())),
+                    (Found::Bytes(more), Some((_, bytes))) => bytes.extend(more),
+                    _ => {}
+                }
+            }
+        }
+        parts.is_over.then_some(all)
+    }
+
+    proptest! {
+        #[test]
+        fn a_form_is_read_however_it_comes(
+            value in "[-\r\nb0a]{0,20}",
+            size in 1..30_usize,
+        ) {
+            prop_assume!(!format!("\r\n{value}").contains("\r\n--b0"));
+            let form = format!(
+                "--b0\r\nContent-Disposition: form-data; name=\"a\"\r\n\r\n{value}\r\n--b0\r\nContent-Disposition: form-data; name=\"b\"; filename=\"x.sql\"\r\nContent-Type: text/plain\r\n\r\n\r\n--b0--\r\n"
+            );
+            let expected = vec![("a".to_owned(), value.into_bytes()), ("b".to_owned(), Vec::new())];
+            prop_assert_eq!(read(form.as_bytes().chunks(size)), Some(expected));
+            let cut = &form.as_bytes()[..form.len() - 6];
+            prop_assert_eq!(read(cut.chunks(size)), None);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Human-readable formatting of numbers, sizes and times.
+
+use chrono::DateTime;
+use hearth_base::clock::Timestamp;
+use maud::{Markup, html};
+
+/// `1048702` as `1,048,702`.
+pub fn number(value: u64) -> String {
+    let digits = value.to_string();
+    let mut text = String::with_capacity(digits.len() * 4 / 3);
+    for (at, digit) in digits.char_indices() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// `1 node`, `3 nodes`.
+pub fn count(value: usize, one: &str, many: &str) -> String {
+    let unit = if value == 1 { one } else { many };
+    format!("{} {unit}", number(value as u64))
+}
+
+/// In the unit that gives the shortest number: `212 MB`.
+pub fn size(bytes: u64) -> String {
+    let units = [
+        (1 << 40, "TB"),
+        (1 << 30, "GB"),
+        (1 << 20, "MB"),
+        (1 << 10, "KB"),
+    ];
+    let fitting = units.into_iter().find(|(unit, _)| bytes >= *unit);
+    fitting.map_or_else(
+        || format!("{bytes} B"),
+        |(unit, name)| {
+            let tenths = bytes.saturating_mul(10) / unit;
+            match tenths {
+                0..100 => format!("{}.{} {name}", tenths / 10, tenths % 10),
+                _ => format!("{} {name}", tenths / 10),
+            }
+        },
+    )
+}
+
+fn formatted(at: Timestamp, format: &str) -> String {
+    let date = DateTime::from_timestamp_millis(at.0).unwrap_or_default();
+    date.format(format).to_string()
+}
+
+/// A time in UTC, with the date unless it is today.
+pub fn time(at: Timestamp) -> Markup {
+    let day = |at: Timestamp| at.0.div_euclid(24 * 60 * 60 * 1000);
+    let format = match day(Timestamp::now()) - day(at) {
+        0 => "%H:%M",
+        -1..300 => "%-d %b, %H:%M",
+        _ => "%-d %b %Y",
+    };
+    html! { time datetime=(at.to_stamp()) title=(formatted(at, "%Y-%m-%d %H:%M:%S UTC")) { (formatted(at, format)) } }
+}
+
+/// The day, in UTC.
+pub fn day(at: Timestamp) -> String {
+    formatted(at, "%-d %B %Y")
+}
+
+/// How long ago, roughly: `4 min`.
+pub fn ago(at: Timestamp) -> String {
+    let seconds = (Timestamp::now().0 - at.0).max(0) / 1000;
+    match seconds {
+        0..60 => "now".into(),
+        60..3600 => format!("{} min", seconds / 60),
+        3600..172_800 => format!("{} h", seconds / 3600),
+        _ => format!("{} days", seconds / 86_400),
+    }
+}
+
+/// Encodes a name as an HTML id, which cannot contain spaces.
+pub fn id(kind: &str, name: &str) -> String {
+    let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
+    format!("{kind}-{name}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_and_sizes_are_easy_to_read() {
+        let numbers = [0, 999, 1000, 1_048_702].map(number);
+        assert_eq!(numbers, ["0", "999", "1,000", "1,048,702"]);
+        let sizes = [12, 2048, 212 << 20, 3 << 29].map(size);
+        assert_eq!(sizes, ["12 B", "2.0 KB", "212 MB", "1.5 GB"]);
+        assert_eq!(count(1, "node", "nodes"), "1 node");
+        assert_eq!(count(0, "node", "nodes"), "0 nodes");
+    }
+}

@@ -1,0 +1,136 @@
+//! The layout shared by all pages: navigation bar, flash messages and footer.
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+use super::format::{number, time};
+use crate::assets::{ICON, SCRIPT, STYLE};
+use crate::pages::{Shown, TABS, Undo};
+use crate::server::fields::link;
+use crate::server::request::{Call, Viewer};
+
+const FLAME: &str = r#"<svg viewBox="0 0 20 20" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d="M2.5 17.5v-7L10 3l7.5 7.5v7"/><path d="M10 17.5c-2 0-3.2-1.3-3.2-3 0-2.3 2.2-2.9 2.6-5 2 1 3.8 2.9 3.8 5 0 1.7-1.2 3-3.2 3Z"/></svg>"#;
+
+/// A flash message: the result of the previous form submission.
+pub enum Message {
+    Done { text: String, undo: Option<Undo> },
+    Failed(String),
+}
+
+/// The whole document. `theme` is `light`, `dark` or empty.
+pub fn document(title: &str, theme: &str, body: Markup) -> String {
+    let theme = Some(theme).filter(|theme| !theme.is_empty());
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" data-theme=[theme] {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) " · Hearth" }
+                link rel="icon" href=(ICON.name);
+                link rel="stylesheet" href=(STYLE.name);
+                script src=(SCRIPT.name) defer {}
+            }
+            (body)
+        }
+    };
+    page.into_string()
+}
+
+pub fn brand() -> Markup {
+    html! { a.brand href="./" { (PreEscaped(FLAME)) "Hearth" } }
+}
+
+/// Renders a page in the layout. `path` is its URL, and `tab` the navigation entry that it belongs
+/// to.
+pub fn page(call: &Call, tab: &str, path: &str, shown: Shown, message: Option<Message>) -> String {
+    let viewer = &call.viewer;
+    let body = html! {
+        body data-live=(path) data-index=(call.state.index) data-ends=(viewer.ends.0) {
+            a.skip href="#main" { "Skip to content" }
+            (bar(call, tab))
+            main id="main" tabindex="-1" {
+                (contact(call))
+                div role="status" id="said" { @if let Some(message) = message { (said(call, message)) } }
+                (shown.main)
+            }
+            (foot(call))
+        }
+    };
+    document(&shown.title, &viewer.theme, body)
+}
+
+fn bar(call: &Call, tab: &str) -> Markup {
+    html! {
+        header.bar {
+            (brand())
+            nav aria-label="Pages" {
+                ul.pages {
+                    @for (name, title) in TABS.iter().filter(|(name, _)| call.may_open(name)) {
+                        @let href = if name.is_empty() { "./" } else { name };
+                        li { a href=(href) aria-current=[(*name == tab).then_some("page")] { (title) } }
+                    }
+                }
+            }
+            form.find role="search" action="find" {
+                input type="search" name="q" id="find" autocomplete="off" aria-label="Find a user, room, group, node or setting" placeholder="Find anything   /" value=(call.query.get("q"));
+            }
+        }
+    }
+}
+
+/// A notice if this node has lost its quorum or the login is read-only.
+pub fn contact(call: &Call) -> Markup {
+    let cut_off = call.console.history.cut_off();
+    let notice = html! {
+        @if let Some(since) = cut_off {
+            p.notice.bad { span {
+                b { "This node has had no contact with a quorum since " (time(since)) " UTC." }
+                " It shows its state as of log entry " (number(call.state.index)) ". Nothing can be changed here."
+            } }
+        } @else if let Some(why) = call.viewer.reads_only {
+            p.notice { span { (why) " " a href="login" { "Log in again" } } }
+        }
+    };
+    call.block("contact", notice)
+}
+
+fn said(call: &Call, message: Message) -> Markup {
+    match message {
+        Message::Done { text, undo } => html! {
+            div.notice.done {
+                span { (text) }
+                @if let Some(undo) = undo {
+                    @let fields: Vec<(&str, &str)> = undo.fields.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
+                    (call.act(&undo.page, &undo.action, &fields, &undo.label))
+                }
+            }
+        },
+        Message::Failed(text) => html! { p.notice.failed { span { b { "Failed. " } (text) } } },
+    }
+}
+
+fn foot(call: &Call) -> Markup {
+    let Viewer { who, theme, .. } = &call.viewer;
+    let own_page = link("user", &[("name", &who.name)]);
+    html! {
+        footer {
+            span { "Logged in as " (call.anchor(&own_page, who.name.as_str())) " at " b { (call.service().parts.host) } }
+            span.quiet { "Times are in UTC" }
+            span.choices {
+                a href="about" { "About" }
+                button type="button" id="pause" hidden aria-pressed="false" { "Pause updates" }
+                button type="button" id="help" hidden { "Shortcuts" }
+            }
+            form.choices method="post" action="theme" {
+                (call.hidden("theme"))
+                fieldset {
+                    legend.unseen { "Theme" }
+                    @for (value, label) in [("", "System"), ("light", "Light"), ("dark", "Dark")] {
+                        button name="theme" value=(value) aria-pressed=(if theme == value { "true" } else { "false" }) { (label) }
+                    }
+                }
+            }
+            form method="post" action="logout" { (call.hidden("logout")) button { "Log out" } }
+        }
+    }
+}

@@ -1,0 +1,357 @@
+//! Derives a command's clap arguments from its API endpoint: path parameters, query parameters and
+//! entity fields.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Arg, ArgAction, Command, value_parser};
+use hearth_rest::entities;
+use hearth_rest::routes::{Endpoint, Parameter, Takes};
+use serde_json::Value;
+
+use super::verb::{Care, Form, Verb};
+
+/// Ids of the arguments that do not come from the API.
+pub const FILE: &str = "-file";
+pub const YES: &str = "-yes";
+pub const CONFIRM: &str = "-confirm";
+pub const TRY: &str = "-try";
+
+/// The type of value that a field's option takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Text,
+    Number,
+    Switch,
+    /// A file that contains a password.
+    Password,
+    /// A repeatable string.
+    List,
+    /// A repeatable `KEY=VALUE`.
+    Properties,
+    /// A roster subscription state, by name.
+    Subscription,
+}
+
+/// The names of the `subscriptionType` values, indexed by number.
+pub const SUBSCRIPTIONS: [&str; 4] = ["none", "to", "from", "both"];
+
+/// A field of an entity.
+#[derive(Clone, Debug)]
+pub struct Field {
+    pub key: String,
+    pub kind: Kind,
+    /// The option's name, which is singular for lists.
+    name: String,
+    about: String,
+}
+
+static SCHEMAS: LazyLock<HashMap<&'static str, Value>> = LazyLock::new(|| {
+    let all = entities::schemas().into_iter();
+    all.chain(entities::own_schemas()).collect()
+});
+
+impl Verb {
+    /// The entity fields that the user can set.
+    pub fn fields(&self) -> Vec<Field> {
+        let entity = match self.target.route().map(|(_, endpoint)| endpoint.takes) {
+            Some(Takes::Entity(name) | Takes::Bulk(name)) => SCHEMAS.get(name),
+            _ => None,
+        };
+        let fields = entity.and_then(|schema| schema["properties"].as_object());
+        let wanted = |key: &String| {
+            self.only.is_empty() || [self.only, self.named].concat().contains(&key.as_str())
+        };
+        let all = fields.into_iter().flatten();
+        all.filter(|(key, _)| wanted(key))
+            .filter_map(|(key, schema)| field(key, schema))
+            .collect()
+    }
+
+    /// The ids of the positional arguments, in order.
+    pub fn positional(&self) -> Vec<&'static str> {
+        let in_path = self
+            .target
+            .path
+            .split('/')
+            .filter(|part| part.starts_with('{') && !self.named.contains(part));
+        in_path.chain(self.named.iter().copied()).collect()
+    }
+
+    pub fn command(&self) -> Command {
+        let fields = self.fields();
+        let (name, takes) = (
+            self.name,
+            self.target.route().map(|(_, endpoint)| endpoint.takes),
+        );
+        let name = name.split(' ').next_back().unwrap_or(name);
+        let mut command = Command::new(name).about(self.about);
+        let has_file = match takes {
+            Some(Takes::Vcard) => true,
+            Some(Takes::Entity(_) | Takes::Bulk(_)) => self.only.is_empty(),
+            _ => false,
+        };
+        let positional = self.positional();
+        for (at, id) in positional.iter().enumerate() {
+            let field = fields.iter().find(|field| field.key == *id);
+            let repeats = at + 1 == positional.len() && self.many
+                || field.is_some_and(|field| field.kind == Kind::List);
+            let arg = named(id, field, &positional).num_args(if repeats {
+                1..=usize::MAX
+            } else {
+                1..=1
+            });
+            command = command.arg(match field.is_some() && has_file {
+                true => arg.required_unless_present(FILE),
+                false => arg.required(true),
+            });
+        }
+        let options = fields
+            .iter()
+            .filter(|field| !positional.contains(&field.key.as_str()));
+        command = command.args(options.map(|field| option(field, self.form)));
+        if let Some((_, endpoint)) = self.target.route() {
+            command = command.args(parameters(endpoint).map(parameter));
+        }
+        if self
+            .target
+            .route()
+            .is_some_and(|(_, endpoint)| endpoint.can_be_tried)
+        {
+            command = command.arg(dry_run());
+        }
+        if has_file {
+            command = command.arg(file(fields.is_empty()));
+        }
+        command = command.args((self.more)());
+        match self.care {
+            Care::None => command,
+            Care::Ask | Care::AskPerson => command.arg(yes()),
+            Care::Confirm => command.arg(confirm()),
+        }
+    }
+}
+
+fn field(key: &str, schema: &Value) -> Option<Field> {
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let kind = match (schema["type"].as_str()?, schema["format"].as_str()) {
+        // Timestamps are set by the server.
+        _ if key.ends_with("Date") => return None,
+        ("integer", _) if key == "subscriptionType" => Kind::Subscription,
+        ("integer", _) => Kind::Number,
+        ("boolean", _) => Kind::Switch,
+        ("string", Some("password")) => Kind::Password,
+        ("string", _) => Kind::Text,
+        ("array", _) if schema["items"]["type"] == "string" => Kind::List,
+        ("array", _) if key == "properties" => Kind::Properties,
+        _ => return None,
+    };
+    let name = match kind {
+        Kind::List => text(&schema["items"]["xml"]["name"]),
+        Kind::Properties => "property".to_owned(),
+        _ => key.to_owned(),
+    };
+    let about = text(&schema["description"]);
+    Some(Field {
+        key: key.to_owned(),
+        kind,
+        name,
+        about,
+    })
+}
+
+fn named(id: &'static str, field: Option<&Field>, all: &[&str]) -> Arg {
+    // In a rename, the path has the old name and the body the new one.
+    let is_new = field.is_some() && all.contains(&format!("{{{id}}}").as_str());
+    let name = if is_new {
+        "NEW-NAME".to_owned()
+    } else {
+        placeholder(id)
+    };
+    let arg = Arg::new(id).value_name(name);
+    match id {
+        "{affiliation}" => arg.value_parser(["owners", "admins", "members", "outcasts"]),
+        _ => match field {
+            Some(field) => arg.help(sentence(&field.about)),
+            None => arg,
+        },
+    }
+}
+
+/// An argument's value name in the help.
+fn placeholder(id: &'static str) -> String {
+    let name = match id.trim_matches(['{', '}']) {
+        "username" => "user",
+        "groupName" | "groupname" | "groupnames" => "group",
+        "roomName" => "room",
+        "affiliation" => "list",
+        "rosterJid" | "jidsToInvite" => "jid",
+        "propertyKey" => "key",
+        "serviceName" => "service",
+        "nodeId" | "id" => "node",
+        "body" => "text",
+        other => other,
+    };
+    name.to_uppercase()
+}
+
+fn option(field: &Field, form: Form) -> Arg {
+    let long = kebab(&field.name);
+    let about = sentence(&field.about);
+    let arg = Arg::new(field.key.clone()).long(long);
+    match field.kind {
+        Kind::Text => arg.value_name("TEXT").help(about),
+        Kind::Number => arg
+            .value_name("N")
+            .value_parser(value_parser!(i64))
+            .help(about),
+        Kind::Switch => arg
+            .value_name("true|false")
+            .num_args(0..=1)
+            .require_equals(true)
+            .default_missing_value("true")
+            .value_parser(value_parser!(bool))
+            .help(about),
+        Kind::Password => arg
+            .long("password-file")
+            .value_name("FILE")
+            .value_parser(value_parser!(PathBuf))
+            .help("File with the password; - for standard input"),
+        Kind::List => {
+            let more = match form {
+                Form::New | Form::Filled(_) => "can be repeated",
+                Form::Changed(_) => {
+                    "can be repeated; replaces the whole list, and an empty value clears it"
+                }
+            };
+            arg.value_name("NAME")
+                .action(ArgAction::Append)
+                .help(format!("{about} ({more})"))
+        }
+        Kind::Properties => {
+            let more = match form {
+                Form::New | Form::Filled(_) => "can be repeated",
+                Form::Changed(_) => "can be repeated; a key alone removes it",
+            };
+            arg.value_name("KEY=VALUE")
+                .action(ArgAction::Append)
+                .help(format!("{about} ({more})"))
+        }
+        Kind::Subscription => arg
+            .long("subscription")
+            .value_parser(PossibleValuesParser::new(SUBSCRIPTIONS))
+            .help("Presence subscription state"),
+    }
+}
+
+/// The query parameters that get an option. The remaining pagination parameters are for API
+/// clients.
+pub fn parameters(endpoint: &Endpoint) -> impl Iterator<Item = &'static Parameter> {
+    let is_for_people = |page: &&Parameter| ["limit", "sort", "filter"].contains(&page.name);
+    let pages = endpoint.pages().filter(is_for_people);
+    endpoint.query.iter().chain(pages)
+}
+
+/// The argument id of a query parameter, distinct from that of a field with the same name.
+pub fn query_id(name: &str) -> String {
+    format!("?{name}")
+}
+
+fn parameter(parameter: &Parameter) -> Arg {
+    let long = match parameter.name {
+        "servicename" => "service".to_owned(),
+        "username" => "user".to_owned(),
+        "startTime" => "since".to_owned(),
+        "endTime" => "until".to_owned(),
+        name => kebab(name),
+    };
+    let arg = Arg::new(query_id(parameter.name)).long(long);
+    match (parameter.kind, parameter.name) {
+        (_, "startTime" | "endTime") => {
+            let about = match parameter.name {
+                "startTime" => "Only after this time",
+                _ => "Only before this time",
+            };
+            arg.value_name("TIME")
+                .value_parser(super::time::seconds)
+                .help(format!(
+                    "{about}: 2026-12-17, 2026-12-17T09:30:00Z, or 90m, 12h, 7d ago"
+                ))
+        }
+        ("boolean", _) => arg.action(ArgAction::SetTrue).help(parameter.about),
+        ("integer", _) => arg
+            .value_name("N")
+            .value_parser(value_parser!(i64))
+            .help(parameter.about),
+        _ => arg
+            .value_name("TEXT")
+            .allow_hyphen_values(parameter.name == "sort")
+            .help(parameter.about),
+    }
+}
+
+fn file(is_needed: bool) -> Arg {
+    Arg::new(FILE)
+        .long("file")
+        .short('f')
+        .value_name("FILE")
+        .value_parser(value_parser!(PathBuf))
+        .required(is_needed)
+        .help("Send this XML or JSON file as the request body; - for standard input")
+}
+
+pub fn dry_run() -> Arg {
+    Arg::new(TRY)
+        .long("dry-run")
+        .action(ArgAction::SetTrue)
+        .help("Validate the request without changing anything")
+}
+
+fn yes() -> Arg {
+    Arg::new(YES)
+        .long("yes")
+        .short('y')
+        .action(ArgAction::SetTrue)
+        .help("Do not ask for confirmation")
+}
+
+fn confirm() -> Arg {
+    Arg::new(CONFIRM)
+        .long("confirm")
+        .value_name("NAME")
+        .action(ArgAction::Append)
+        .help("Confirm without a prompt by repeating the name (once for each name)")
+}
+
+/// `--natural-name` for `naturalName`, `--can-anyone-discover-jid` for `canAnyoneDiscoverJID`.
+fn kebab(name: &str) -> String {
+    let mut out = String::new();
+    let mut after_small = false;
+    for c in name.chars() {
+        if c.is_uppercase() && after_small {
+            out.push('-');
+        }
+        after_small = !c.is_uppercase();
+        out.extend(c.to_lowercase());
+    }
+    out
+}
+
+/// Help texts end without a full stop.
+fn sentence(text: &str) -> String {
+    text.trim_end_matches('.').to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn options_have_dashes_between_words() {
+        assert_eq!(kebab("naturalName"), "natural-name");
+        assert_eq!(kebab("canAnyoneDiscoverJID"), "can-anyone-discover-jid");
+        assert_eq!(kebab("allowPM"), "allow-pm");
+    }
+}

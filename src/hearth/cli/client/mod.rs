@@ -1,0 +1,259 @@
+//! The HTTP client of the CLI, which fails over to the next node if one is unavailable.
+//!
+//! Every write has an `Idempotency-Key`, so it is executed once however many nodes it is sent to.
+
+mod address;
+mod response;
+#[cfg(test)]
+mod tests;
+mod unix;
+
+use std::path::Path;
+use std::time::Duration;
+
+pub use address::Address;
+use hearth_base::ids;
+use hearth_base::secrets::Secret;
+use hearth_rest::entities::format_of;
+pub use response::Answer;
+use ureq::http::{HeaderName, Method, Request, Response, header};
+use ureq::{Agent, AsSendBody};
+
+use super::Failure;
+use super::failure::{Status, refusal};
+
+const KEY: HeaderName = HeaderName::from_static("idempotency-key");
+/// The applied log index of a local read.
+const APPLIED: HeaderName = HeaderName::from_static("x-hearth-applied");
+
+/// The query parameter of a dry run.
+const DRY_RUN: &str = "dryRun=true";
+
+/// A client for a list of nodes, which are tried in order.
+pub struct Client {
+    nodes: Vec<(Address, Agent)>,
+    /// The value of the `Authorization` header.
+    authorization: Option<Secret>,
+    /// Whether writes are sent as dry runs.
+    tries: bool,
+}
+
+/// A request to the API.
+#[derive(Clone, Debug)]
+pub struct Question {
+    pub method: Method,
+    /// The path, including the query string.
+    pub path: String,
+    pub body: Option<Body>,
+    /// The entity tag for `If-Match`.
+    pub if_match: Option<String>,
+    /// Extra time allowed for the response, beyond the usual timeout.
+    pub work: Duration,
+}
+
+#[derive(Clone, Debug)]
+pub struct Body {
+    pub content_type: &'static str,
+    pub bytes: Vec<u8>,
+}
+
+impl Body {
+    /// Detects the content type: XML if the body starts like XML, otherwise JSON.
+    pub fn of(bytes: Vec<u8>) -> Self {
+        Self {
+            content_type: format_of(&bytes).content_type(),
+            bytes,
+        }
+    }
+
+    /// Extra time allowed for the response, because the node first hashes the passwords of all
+    /// users in the body.
+    fn work(&self) -> Duration {
+        Duration::from_millis(self.bytes.len() as u64 / 4)
+    }
+}
+
+impl Question {
+    pub fn new(method: Method, path: impl Into<String>) -> Self {
+        Self {
+            method,
+            path: path.into(),
+            body: None,
+            if_match: None,
+            work: Duration::ZERO,
+        }
+    }
+
+    /// Allows extra time for the response.
+    pub fn patient(self, work: Duration) -> Self {
+        Self { work, ..self }
+    }
+
+    pub fn json(self, value: &serde_json::Value) -> Self {
+        let body = Body::of(value.to_string().into_bytes());
+        Self {
+            body: Some(body),
+            ..self
+        }
+    }
+
+    /// A copy with one more query parameter.
+    pub fn with(&self, parameter: &str) -> Self {
+        let joint = if self.path.contains('?') { '&' } else { '?' };
+        let path = format!("{}{joint}{parameter}", self.path);
+        Self {
+            path,
+            ..self.clone()
+        }
+    }
+
+    fn is_read(&self) -> bool {
+        matches!(self.method, Method::GET | Method::HEAD)
+    }
+}
+
+impl Client {
+    /// # Errors
+    /// The CA certificates cannot be read.
+    pub fn new(
+        addresses: Vec<Address>,
+        patience: Duration,
+        ca: Option<&Path>,
+        authorization: Option<Secret>,
+    ) -> Result<Self, Failure> {
+        let agent = |address: Address| Ok((address.clone(), address.agent(patience, ca)?));
+        let nodes = addresses.into_iter().map(agent);
+        Ok(Self {
+            nodes: nodes.collect::<Result<_, Failure>>()?,
+            authorization,
+            tries: false,
+        })
+    }
+
+    /// Sends writes as dry runs if `dry_run` is set.
+    #[must_use]
+    pub fn trying(self, tries: bool) -> Self {
+        Self { tries, ..self }
+    }
+
+    pub fn is_trying(&self) -> bool {
+        self.tries
+    }
+
+    /// # Errors
+    /// As [`Client::ask`].
+    pub fn get(&self, path: &str) -> Result<Answer, Failure> {
+        self.ask(&Question::new(Method::GET, path))
+    }
+
+    /// Sends a request and returns the response if it is successful. If a read over the Unix socket
+    /// fails for lack of a quorum, falls back to a local read.
+    ///
+    /// # Errors
+    /// No node can be reached, or the response is an error.
+    pub fn ask(&self, question: &Question) -> Result<Answer, Failure> {
+        let answer = self.send(question)?;
+        let is_local = matches!(self.nodes.first(), Some((Address::Socket(_), _)));
+        if answer.status() != 503 || !is_local || !question.is_read() {
+            return answer.success();
+        }
+        let known = question.with("consistency=local");
+        let Ok(known) = self.send(&known).and_then(Answer::success) else {
+            return answer.success();
+        };
+        let index = known.header(APPLIED).unwrap_or_default();
+        eprintln!(
+            "hearth: this node cannot reach a quorum; showing its local state at log index {index}"
+        );
+        Ok(known)
+    }
+
+    /// Returns the first response that is not 503, whatever its status; otherwise the last 503.
+    ///
+    /// # Errors
+    /// No node can be reached.
+    pub fn send(&self, question: &Question) -> Result<Answer, Failure> {
+        let tried = (self.tries && !question.is_read()).then(|| question.with(DRY_RUN));
+        let question = tried.as_ref().unwrap_or(question);
+        let key = match question.is_read() {
+            true => None,
+            false => Some(ids::random_uuid()?.to_string()),
+        };
+        let (mut busy, mut unreached, mut status) = (None, Vec::new(), Status::Unavailable);
+        for (address, agent) in &self.nodes {
+            match self.send_to(address, agent, question, key.as_deref()) {
+                Ok(answer) if answer.status() == 503 => busy = Some(answer),
+                Ok(answer) => return Ok(answer),
+                Err(error) => {
+                    if is_denied(&error) {
+                        status = Status::NotAllowed;
+                    }
+                    let at = address.shown(&question.path);
+                    unreached.push(format!("{at}: {}", in_words(&error)));
+                }
+            }
+        }
+        busy.ok_or_else(|| refusal(status, unreached.join("; ")))
+    }
+
+    fn send_to(
+        &self,
+        address: &Address,
+        agent: &Agent,
+        question: &Question,
+        key: Option<&str>,
+    ) -> Result<Answer, ureq::Error> {
+        let mut request = Request::builder()
+            .method(&question.method)
+            .uri(address.url(&question.path));
+        if let Some(secret) = &self.authorization {
+            request = request.header(header::AUTHORIZATION, secret.expose());
+        }
+        if let Some(key) = key {
+            request = request.header(KEY, key);
+        }
+        if let Some(tag) = &question.if_match {
+            request = request.header(header::IF_MATCH, tag);
+        }
+        let response = match &question.body {
+            Some(body) => {
+                let request = request.header(header::CONTENT_TYPE, body.content_type);
+                let request = request.body(body.bytes.as_slice())?;
+                run(agent, request, question.work + body.work())
+            }
+            None => run(agent, request.body(())?, question.work),
+        };
+        response.map(Answer)
+    }
+}
+
+/// Runs the request with its timeouts extended by `extra_time`.
+fn run(
+    agent: &Agent,
+    request: Request<impl AsSendBody>,
+    work: Duration,
+) -> Result<Response<ureq::Body>, ureq::Error> {
+    let patience = agent.config().timeouts().recv_response;
+    let patience = patience.map(|patience| patience + work);
+    let request = agent
+        .configure_request(request)
+        .timeout_recv_response(patience)
+        .timeout_per_read(patience)
+        .build();
+    agent.run(request)
+}
+
+/// Whether the Unix socket's permissions denied access.
+fn is_denied(error: &ureq::Error) -> bool {
+    matches!(error, ureq::Error::Io(error) if error.kind() == std::io::ErrorKind::PermissionDenied)
+}
+
+/// Formats the error without the HTTP library's own wording.
+fn in_words(error: &ureq::Error) -> String {
+    match error {
+        ureq::Error::Io(error) => error.to_string(),
+        ureq::Error::Timeout(_) => "timed out".to_owned(),
+        ureq::Error::HostNotFound => "host not found".to_owned(),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,188 @@
+#![allow(clippy::unwrap_used)]
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::os::unix::net::UnixListener;
+use std::thread::{self, JoinHandle};
+
+use super::*;
+use crate::cli::failure::Refusal;
+
+const HI: &str = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nConnection: close\r\n\r\nhi";
+const BUSY: &str = "HTTP/1.1 503 No\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+
+/// Reads the head of a request and sends `response`.
+fn serve(stream: impl std::io::Read + Write, answer: &str) -> Vec<String> {
+    let mut stream = BufReader::new(stream);
+    let mut head = Vec::new();
+    loop {
+        let mut line = String::new();
+        stream.read_line(&mut line).unwrap();
+        match line.trim_end() {
+            "" => break,
+            line => head.push(line.to_lowercase()),
+        }
+    }
+    stream.get_mut().write_all(answer.as_bytes()).unwrap();
+    head
+}
+
+/// Serves one request. Returns the server's URL, and a handle that yields the request head.
+fn server(answer: &'static str) -> (String, JoinHandle<Vec<String>>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let serving = thread::spawn(move || serve(listener.accept().unwrap().0, answer));
+    (url, serving)
+}
+
+fn client(urls: &[&str]) -> Client {
+    let addresses = urls.iter().map(|url| Address::parse(url).unwrap());
+    let patience = Duration::from_secs(5);
+    Client::new(
+        addresses.collect(),
+        patience,
+        None,
+        Some(Secret::new("s3cret")),
+    )
+    .unwrap()
+}
+
+fn nowhere() -> String {
+    let free = TcpListener::bind("127.0.0.1:0").unwrap();
+    format!("http://{}", free.local_addr().unwrap())
+}
+
+fn value<'h>(head: &'h [String], name: &str) -> Option<&'h str> {
+    head.iter()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+}
+
+#[test]
+fn method_path_body_and_secret_are_sent() {
+    for method in [Method::GET, Method::POST, Method::PUT, Method::DELETE] {
+        let (url, serving) = server(HI);
+        let mut question = Question::new(method.clone(), "/a?b=c");
+        if method != Method::GET {
+            question = question.json(&serde_json::json!({}));
+        }
+        assert_eq!(
+            client(&[&url]).ask(&question).unwrap().text().unwrap(),
+            "hi"
+        );
+        let head = serving.join().unwrap();
+        let first = format!("{method} /a?b=c HTTP/1.1").to_lowercase();
+        assert_eq!(head[0], first);
+        assert_eq!(value(&head, "authorization"), Some("s3cret"));
+        let is_write = method != Method::GET;
+        assert_eq!(value(&head, "idempotency-key").is_some(), is_write);
+        assert_eq!(value(&head, "content-length").is_some(), is_write);
+    }
+}
+
+#[test]
+fn a_file_is_xml_or_json_however_it_is_saved() {
+    let kind = |bytes: &[u8]| Body::of(bytes.to_vec()).content_type;
+    for xml in [
+        &b"<user/>"[..],
+        b"\xEF\xBB\xBF\r\n<user/>",
+        b"\xFF\xFE<\0u\0",
+    ] {
+        assert_eq!(kind(xml), "application/xml", "{xml:?}");
+    }
+    for json in [&b"{}"[..], b"\xEF\xBB\xBF{}", b"\xFF\xFE{\0}\0", b""] {
+        assert_eq!(kind(json), "application/json", "{json:?}");
+    }
+}
+
+#[test]
+fn the_next_node_gets_the_same_key() {
+    let ((busy, first), (good, second)) = (server(BUSY), server(HI));
+    let question = Question::new(Method::POST, "/x");
+    let answer = client(&[&nowhere(), &busy, &good]).ask(&question);
+    assert_eq!(answer.unwrap().text().unwrap(), "hi");
+    let keys = [first, second].map(|serving| {
+        let head = serving.join().unwrap();
+        value(&head, "idempotency-key").unwrap().to_owned()
+    });
+    assert_eq!(keys[0], keys[1]);
+}
+
+#[test]
+fn a_refusal_is_told_as_the_node_sent_it() {
+    for (answer, status, text) in [
+        (
+            "HTTP/1.1 503 No\r\nContent-Length: 27\r\nConnection: close\r\n\r\n{\"message\":\"no\\nmajority\"}  ",
+            Status::Unavailable,
+            "the node answered 503: no majority",
+        ),
+        (
+            "HTTP/1.1 404 No\r\nContent-Length: 41\r\nConnection: close\r\n\r\n{\"message\":\"Could not\",\"resource\":\"mira\"}",
+            Status::NotFound,
+            "the node answered 404: Could not (mira)",
+        ),
+        (
+            "HTTP/1.1 302 Away\r\nLocation: /b\r\nContent-Length: 0\r\nConnection: close\r\n\r\n",
+            Status::Failed,
+            "the node answered 302",
+        ),
+    ] {
+        let (url, _) = server(answer);
+        let failure = client(&[&url]).get("/").unwrap_err();
+        let refusal = failure.downcast_ref::<Refusal>().unwrap();
+        assert_eq!((refusal.status, refusal.text.as_str()), (status, text));
+    }
+}
+
+#[test]
+fn nodes_that_cannot_be_reached_are_told_in_one_line() {
+    let nowhere = nowhere();
+    let said = client(&[&nowhere]).get("/x").unwrap_err().to_string();
+    assert!(
+        said.starts_with(&format!("{nowhere}/x: "))
+            && said.contains("refused")
+            && !said.contains('\n'),
+        "{said}"
+    );
+    for bad in ["x", "ftp://x", "http://", "/x"] {
+        let said = Address::parse(bad).unwrap_err().to_string();
+        assert!(said.contains(bad) && said.contains("http://"), "{said}");
+    }
+}
+
+#[test]
+fn a_unix_socket_is_as_good_as_a_port() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("sock");
+    let listener = UnixListener::bind(&path).unwrap();
+    let serving = thread::spawn(move || serve(listener.accept().unwrap().0, HI));
+    let client = Client::new(
+        vec![Address::Socket(path)],
+        Duration::from_secs(5),
+        None,
+        None,
+    );
+    let answer = client.unwrap().get("/x").unwrap();
+    assert_eq!(answer.text().unwrap(), "hi");
+    assert_eq!(serving.join().unwrap()[0], "get /x http/1.1");
+}
+
+#[test]
+fn a_node_on_this_machine_without_a_majority_tells_what_it_knows() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("sock");
+    let listener = UnixListener::bind(&path).unwrap();
+    let serving = thread::spawn(move || {
+        [BUSY, HI].map(|answer| serve(listener.accept().unwrap().0, answer).remove(0))
+    });
+    let client = Client::new(
+        vec![Address::Socket(path)],
+        Duration::from_secs(5),
+        None,
+        None,
+    );
+    assert_eq!(client.unwrap().get("/x?a=b").unwrap().text().unwrap(), "hi");
+    assert_eq!(
+        serving.join().unwrap()[1],
+        "get /x?a=b&consistency=local http/1.1"
+    );
+}

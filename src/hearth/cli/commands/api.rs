@@ -1,0 +1,51 @@
+//! `hearth api`: sends a raw API request, authenticated like the other commands.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use hearth_rest::routes::Base;
+use ureq::http::Method;
+
+use crate::cli::client::{Body, Question};
+use crate::cli::connect_options::Place;
+use crate::cli::output::Output;
+use crate::cli::{Failure, prompt};
+
+/// Send a request to the API and print the response.
+///
+/// `hearth api GET /openapi.json` describes the Openfire API, and /hearth/v1/openapi.json describes
+/// Hearth's own.
+#[derive(Args, Debug)]
+pub struct Api {
+    /// GET, POST, PUT or DELETE.
+    method: String,
+    /// Request path, such as /users/mira. Paths that start with /hearth/ or /plugins/ are absolute.
+    path: String,
+    /// Request body, in XML or JSON; - for standard input.
+    #[arg(long, short, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Validate the request without changing anything.
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    place: Place,
+}
+
+impl Api {
+    pub fn run(self) -> Result<(), Failure> {
+        let method = Method::from_bytes(self.method.to_uppercase().as_bytes())
+            .map_err(|_| format!("{:?} is not an HTTP method", self.method))?;
+        let path = match &self.path {
+            path if !path.starts_with('/') => return Err("the path must start with a slash".into()),
+            path if path.starts_with("/hearth/") || path.starts_with("/plugins/") => path.clone(),
+            path => format!("{}{path}", Base::Openfire.path()),
+        };
+        let body = self.file.as_deref().map(prompt::read).transpose()?;
+        let question = Question {
+            body: body.map(Body::of),
+            ..Question::new(method, path)
+        };
+        let answer = self.place.client()?.trying(self.dry_run).ask(&question)?;
+        Output::default().copy(answer.reader())
+    }
+}

@@ -1,0 +1,230 @@
+//! `hearth backup`: writes a backup of a running cluster to a file, and verifies backups.
+
+mod encryption;
+pub mod target;
+
+use std::cell::RefCell;
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::path::{Path, PathBuf};
+
+use clap::{Args, Subcommand};
+use data_encoding::HEXLOWER;
+use hearth_service::backup::{BackupReader, Inspection};
+use rustix::process::setpriority_process;
+use serde_json::Value;
+use target::Target;
+
+use crate::cli::connect_options::Place;
+use crate::cli::output::Output;
+use crate::cli::progress::Progress;
+use crate::cli::request::{path, question};
+use crate::cli::verb::{Target as Endpoint, get, post};
+use crate::cli::{Failure, Status, refusal};
+
+/// The nice value of the command (nice(2)).
+const NICER: i32 = 19;
+
+pub const READ: Endpoint = get("/backup").own();
+pub const NOTE: Endpoint = post("/backup").own();
+
+/// Back up a running cluster.
+///
+/// The backup contains every write acknowledged before it started: accounts with their password
+/// hashes, all settings including the API secret, messages, and the audit log. Store it securely,
+/// or encrypt it. It does not contain node-local files: hearth.toml, certificates and the cluster
+/// secret.
+///
+/// If uploaded files are missing, the backup is still written, but the exit status is 7 and --keep
+/// deletes nothing.
+#[derive(Args, Debug)]
+#[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+pub struct Backup {
+    #[command(subcommand)]
+    other: Option<Command>,
+    /// The file to write, a directory for a file with a timestamped name, or - for standard output.
+    #[arg(value_name = "FILE", required = true)]
+    file: Option<PathBuf>,
+    /// Encrypt the backup to this age public key; can be repeated.
+    #[arg(long, value_name = "KEY")]
+    recipient: Vec<String>,
+    /// If FILE is a directory, keep this many backups in it and delete older ones.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
+    keep: Option<u32>,
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    output: Output,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Verify a backup and print a summary of its contents.
+    Verify(Verify),
+}
+
+#[derive(Args, Debug)]
+struct Verify {
+    #[command(flatten)]
+    source: Source,
+    #[command(flatten)]
+    output: Output,
+}
+
+/// A backup file to read.
+#[derive(Args, Debug)]
+pub struct Source {
+    /// The backup; - is standard input.
+    #[arg(value_name = "FILE")]
+    file: PathBuf,
+    /// The file with the secret age key, if the backup is encrypted.
+    #[arg(long, value_name = "FILE")]
+    identity: Option<PathBuf>,
+}
+
+impl Source {
+    /// Opens the backup for reading and verification. `label` is shown in the progress line.
+    ///
+    /// # Errors
+    /// The file is not a backup, or this release cannot read it.
+    pub fn open(&self, what: &'static str) -> Result<Inspection<impl Read + use<>>, Failure> {
+        let named = |error: &dyn std::fmt::Display| self.named(error);
+        let (file, size): (Box<dyn Read>, _) = match self.file == Path::new("-") {
+            true => (Box::new(io::stdin()), None),
+            false => {
+                let file = File::open(&self.file).map_err(|error| named(&error))?;
+                let size = file.metadata().map_err(|error| named(&error))?.len();
+                (Box::new(file), Some(size))
+            }
+        };
+        let file = Progress::new(file, what, size);
+        let file = encryption::opened(file, self.identity.as_deref());
+        let reader = BackupReader::open(file.map_err(|error| named(&error))?);
+        Ok(Inspection::new(reader.map_err(|error| named(&error))?))
+    }
+
+    /// Prefixes an error with the file name.
+    pub fn named(&self, error: &dyn std::fmt::Display) -> Failure {
+        format!("{}: {error}", self.file.display()).into()
+    }
+}
+
+impl Backup {
+    pub fn run(self) -> Result<(), Failure> {
+        match &self.other {
+            Some(Command::Verify(verify)) => verify.run(),
+            None => self.make(),
+        }
+    }
+
+    fn make(&self) -> Result<(), Failure> {
+        let file = self.file.as_deref().unwrap_or(Path::new("-"));
+        if self.keep.is_some() && !file.is_dir() {
+            let text = format!("--keep needs a directory, which {} is not", file.display());
+            return Err(refusal(Status::Usage, text));
+        }
+        let recipients = encryption::recipients(&self.recipient)?;
+        let client = self.place.client()?;
+        // Lower the priority, since the node may be serving clients on the same machine.
+        let _ = setpriority_process(None, NICER);
+        let out = encryption::Output::new(Target::open(file)?, &recipients)?;
+        let answer = client.send(&question(READ, &path(READ, |_| None)?)?)?;
+        let input = Progress::new(answer.success()?.reader(), "backing up", None);
+        let out = RefCell::new(out);
+        let mut inspection = Inspection::new(BackupReader::open(Copying { input, out: &out })?);
+        // Everything read here is also written out. Only a valid backup gets its final name.
+        inspection.try_for_each(|record| record.map(drop))?;
+        let missing = inspection.missing_files();
+        let mut known = contents(inspection);
+        let written = out.into_inner().finish()?.finish()?;
+        if missing > 0 {
+            // It does not count as the last backup, and older ones may have the missing files.
+            if let Some(written) = written {
+                known.insert(0, ("file", written.to_string_lossy().into()));
+                let _ = show(&self.output, known); // a closed pipe must not hide the exit code
+            }
+            return Err(incomplete(missing));
+        }
+        let noted = client.send(&question(NOTE, &path(NOTE, |_| None)?)?);
+        if let Err(error) = noted.and_then(crate::cli::client::Answer::success) {
+            eprintln!(
+                "hearth: the backup is complete, but the cluster could not record it: {error}"
+            );
+        }
+        let Some(written) = written else {
+            return Ok(());
+        };
+        if let Some(count) = self.keep {
+            target::keep_newest(&written, count.try_into()?)?;
+        }
+        known.insert(0, ("file", written.to_string_lossy().into()));
+        show(&self.output, known)
+    }
+}
+
+impl Verify {
+    fn run(&self) -> Result<(), Failure> {
+        let mut inspection = self.source.open("reading")?;
+        let read = inspection.try_for_each(|record| record.map(drop));
+        read.map_err(|error| self.source.named(&error))?;
+        let missing = inspection.missing_files();
+        let shown = show(&self.output, contents(inspection));
+        match missing {
+            0 => shown,
+            _ => Err(incomplete(missing)),
+        }
+    }
+}
+
+/// The failure of a backup that can be restored but lacks uploaded files.
+pub fn incomplete(missing: usize) -> Failure {
+    let text = format!(
+        "the backup is incomplete: it lacks {missing} of the uploaded files, because the node had no intact copy. Everything else can be restored. `hearth file list --unavailable` lists the files that no node has"
+    );
+    refusal(Status::Unwell, text)
+}
+
+/// A reader that also writes everything it reads to `out`.
+struct Copying<'o, R, W> {
+    input: R,
+    out: &'o RefCell<W>,
+}
+
+impl<R: Read, W: Write> Read for Copying<'_, R, W> {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        let n = self.input.read(buf)?;
+        self.out.borrow_mut().write_all(&buf[..n])?;
+        Ok(n)
+    }
+}
+
+type Fields = Vec<(&'static str, Value)>;
+
+/// The summary of a backup that has been read completely.
+fn contents(inspection: Inspection<impl Read>) -> Fields {
+    let head = inspection.head().clone();
+    let count = |name: &str| head.counts.get(name).copied().into();
+    vec![
+        ("release", head.release.into()),
+        ("format", head.format.into()),
+        ("cluster", head.cluster.to_string().into()),
+        ("index", head.index.into()),
+        ("time", head.time.to_stamp().into()),
+        ("domain", head.domain.into()),
+        ("users", count("users")),
+        ("groups", count("groups")),
+        ("rooms", count("rooms")),
+        ("messages", count("messages")),
+        ("auditEntries", count("auditEntries")),
+        ("files", count("files")),
+        ("missingFiles", inspection.missing_files().into()),
+        ("checksum", HEXLOWER.encode(&inspection.checksum()).into()),
+    ]
+}
+
+/// Shows the fields in their order.
+fn show(output: &Output, fields: Fields) -> Result<(), Failure> {
+    let member = |(name, value): (&str, Value)| format!("{}:{value}", Value::from(name));
+    let members: Vec<String> = fields.into_iter().map(member).collect();
+    output.record(format!("{{{}}}", members.join(",")).as_bytes())
+}

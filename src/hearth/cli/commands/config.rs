@@ -1,0 +1,67 @@
+//! `hearth config`: checks configuration files.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+
+use clap::Subcommand;
+use hearth_base::config::{Config, EXAMPLE};
+use hearth_http::{local, trust};
+use hearth_xmpp::Trouble;
+
+use crate::cli::{Failure, say};
+
+#[derive(Debug, Subcommand)]
+pub enum Command {
+    /// Validate a configuration file and its certificates. Errors name the line and the key.
+    ///
+    /// Run it as the service user, so that it detects files which that user cannot read.
+    Check {
+        /// Configuration file (TOML).
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+    },
+    /// Print an example with every key and its default.
+    Example,
+}
+
+impl Command {
+    pub fn run(self) -> Result<(), Failure> {
+        match self {
+            Self::Check { config } => {
+                let checked = Config::load(&config)?;
+                match hearth_xmpp::check_certificate(&checked)? {
+                    Some(ended @ Trouble::Ended(..)) => return Err(ended.into()),
+                    Some(other) => eprintln!("hearth: {other}"),
+                    None => {}
+                }
+                check_trusted_certificates(&checked)?;
+                if let Some(user) = other_reader(&checked) {
+                    eprintln!(
+                        "hearth: the data belongs to {user}, who may not be able to read every file that root can: check it again with `sudo -u {user} hearth config check …`"
+                    );
+                }
+                say(&format!("{}: good\n", config.display()))
+            }
+            Self::Example => say(EXAMPLE),
+        }
+    }
+}
+
+/// Loads the CA files that the configuration names, as a node does when it connects to a server.
+fn check_trusted_certificates(config: &Config) -> Result<(), String> {
+    if let Some(file) = &config.webhooks.ca {
+        trust::certificates(Some(file)).map_err(|error| format!("webhooks.ca: {error}"))?;
+    }
+    if let Some(file) = &config.directory.ca {
+        hearth_ldap::trusting(Some(file)).map_err(|error| format!("directory.ca: {error}"))?;
+    }
+    Ok(())
+}
+
+/// The service user, if root runs the check and the configuration names a private key file.
+fn other_reader(config: &Config) -> Option<String> {
+    config.xmpp.key.as_ref().filter(|_| config.xmpp.enabled)?;
+    let owner = std::fs::metadata(&config.data_dir).ok()?.uid();
+    let is_other = rustix::process::geteuid().is_root() && owner != 0;
+    is_other.then(|| local::name(owner))
+}

@@ -1,0 +1,84 @@
+//! `hearth health`: liveness and readiness checks for container probes.
+
+use std::time::Duration;
+
+use clap::{Args, ValueEnum};
+use hearth_rest::routes::Base;
+use ureq::http::Method;
+
+use crate::cli::client::{Address, Answer, Client, Question};
+use crate::cli::{Failure, connect_options};
+
+const PATIENCE: Duration = Duration::from_secs(5);
+
+#[derive(Args, Debug)]
+pub struct Health {
+    /// URL of the node [default: the node on this machine].
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+    /// Check whether the node is ready to serve, not only whether it is live.
+    #[arg(long)]
+    ready: bool,
+    /// Check only this part.
+    #[arg(long, value_enum, conflicts_with = "ready", value_name = "PART")]
+    part: Option<Part>,
+}
+
+/// An individual liveness or readiness check.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub enum Part {
+    /// Liveness: no part of the node is stalled.
+    Deadlock,
+    /// Liveness: no changed property is waiting for a restart.
+    Properties,
+    /// Readiness: the server has started and is not drained.
+    Server,
+    /// Readiness: the node can serve requests for its cluster.
+    Cluster,
+    /// Readiness: every optional component has started.
+    Plugins,
+    /// Readiness: every listener accepts connections.
+    Connections,
+}
+
+impl Part {
+    pub const fn path(self) -> &'static str {
+        match self {
+            Self::Deadlock => "/system/liveness/deadlock",
+            Self::Properties => "/system/liveness/properties",
+            Self::Server => "/system/readiness/server",
+            Self::Cluster => "/system/readiness/cluster",
+            Self::Plugins => "/system/readiness/plugins",
+            Self::Connections => "/system/readiness/connections",
+        }
+    }
+}
+
+pub const LIVE: &str = "/system/liveness";
+pub const READY: &str = "/system/readiness";
+
+impl Health {
+    pub fn run(self) -> Result<(), Failure> {
+        let whole = if self.ready { READY } else { LIVE };
+        let path = self.part.map_or(whole, Part::path);
+        let path = format!("{}{path}", Base::Openfire.path());
+        let asked = |address| {
+            let client = Client::new(vec![address], PATIENCE, None, None)?;
+            client.send(&Question::new(Method::GET, &path))
+        };
+        let answer = match &self.url {
+            Some(url) => asked(Address::parse(url)?),
+            // A starting node has no Unix socket yet, but responds on its port.
+            None => match connect_options::socket_here()
+                .map(Address::Socket)
+                .map(&asked)
+            {
+                Some(Ok(answer)) => Ok(answer),
+                _ => asked(Address::parse(connect_options::DEFAULT_URL)?),
+            },
+        };
+        // Container probes expect only the exit statuses 0 and 1.
+        let checked = answer.and_then(Answer::success);
+        checked.map(drop).map_err(|error| error.to_string().into())
+    }
+}

@@ -1,0 +1,210 @@
+//! `hearth import`: migrates data from another server.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use data_encoding::HEXLOWER;
+use hearth_base::clock::Timestamp;
+use hearth_migrate::{Batch, Dump, Options, Part, Parts, Problem, Report, SecurityFile};
+use hearth_service::import::Done;
+
+use crate::cli::client::{Body, Client};
+use crate::cli::connect_options::Place;
+use crate::cli::output::Output;
+use crate::cli::progress::{Progress, Ticker};
+use crate::cli::request::{path, question};
+use crate::cli::verb::{Target, get, post};
+use crate::cli::{Failure, prompt, say};
+
+pub const TAKE: Target = post("/import").own();
+const PROPERTY: Target = get("/system/properties/{propertyKey}");
+/// The media type of newline-delimited JSON.
+const LINES: &str = "application/x-ndjson";
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Import accounts with their passwords, rosters, groups, rooms and messages.
+///
+/// DUMP is a pg_dump or mysqldump of Openfire's database, Openfire's embedded-db directory, or an
+/// XEP-0227 export from Prosody or ejabberd. It may be compressed with gzip. Existing data in the
+/// cluster is left unchanged, so you can repeat an import, and an interrupted one resumes.
+#[derive(Args, Debug)]
+pub struct Import {
+    /// A pg_dump or mysqldump file, an embedded-db directory, or an XEP-0227 file or directory.
+    #[arg(value_name = "DUMP")]
+    dump: PathBuf,
+    /// Report what would be imported, what would be skipped and what needs a decision, without
+    /// changing anything. The exit status is 1 if a decision is needed.
+    #[arg(long)]
+    check: bool,
+    /// Also compare the dump with the cluster. The exit status is 1 if they differ.
+    #[arg(long, requires = "check")]
+    against_cluster: bool,
+    /// Openfire's conf/security.xml, which newer installations need to decrypt passwords.
+    #[arg(long, value_name = "FILE")]
+    security_xml: Option<PathBuf>,
+    /// Import only these parts: users, contacts, groups, rooms, messages (offline messages),
+    /// history, settings.
+    #[arg(long, value_name = "PART,…", value_delimiter = ',')]
+    only: Vec<Part>,
+    /// Skip these parts.
+    #[arg(long, value_name = "PART,…", value_delimiter = ',')]
+    without: Vec<Part>,
+    /// Overwrite existing accounts, groups and other data that differ from the dump.
+    #[arg(long, conflicts_with = "check")]
+    replace: bool,
+    /// Keep the old server's API secret for existing API clients. End-user clients may still know
+    /// it.
+    #[arg(long)]
+    api_access: bool,
+    /// Import even if the report lists open decisions.
+    #[arg(long, conflicts_with = "check")]
+    yes: bool,
+    #[command(flatten)]
+    place: Place,
+    #[command(flatten)]
+    output: Output,
+}
+
+impl Import {
+    pub fn run(self) -> Result<(), Failure> {
+        let mut dump = Dump::read(&self.dump, self.options()?, &self.shown("reading"))?;
+        if !self.check {
+            let client = self.place.client()?;
+            dump.report.apply_remedies(|key| property(&client, key));
+            self.confirm(&dump.report)?;
+            let done = self.deliver(&client, dump)?;
+            self.show_done(&done)?;
+            return match done.kinds.values().any(|tally| tally.refused > 0) {
+                true => Err("some items were rejected; everything else was imported".into()),
+                false => Ok(()),
+            };
+        }
+        let is_undecided = dump.report.is_undecided();
+        if self.against_cluster {
+            let done = self.deliver(&self.place.client()?, dump)?;
+            self.show_done(&done)?;
+            return match done.kinds.values().any(|tally| tally.is_changed()) {
+                true => Err("the dump and the cluster differ".into()),
+                false => Ok(()),
+            };
+        }
+        self.show_report(&dump.report)?;
+        match is_undecided {
+            true => Err("something has to be decided before an import".into()),
+            false => Ok(()),
+        }
+    }
+
+    fn options(&self) -> Result<Options, Failure> {
+        let security = |file: &PathBuf| -> Result<SecurityFile, Failure> {
+            let text = String::from_utf8_lossy(&prompt::read(file)?).into_owned();
+            let parsed = SecurityFile::parse(&text);
+            parsed.map_err(|error| format!("{}: {error}", file.display()).into())
+        };
+        Ok(Options {
+            parts: Parts::new(&self.only, &self.without),
+            security: self.security_xml.as_ref().map(security).transpose()?,
+            api_access: self.api_access,
+        })
+    }
+
+    /// Wraps a file in a reader that shows progress.
+    fn shown(&self, what: &'static str) -> impl Fn(File) -> Box<dyn Read> + use<> {
+        move |file| {
+            let size = file.metadata().map(|metadata| metadata.len()).ok();
+            Box::new(Progress::new(file, what, size))
+        }
+    }
+
+    fn confirm(&self, report: &Report) -> Result<(), Failure> {
+        if !report.is_undecided() || self.yes {
+            return Ok(());
+        }
+        if !prompt::is_possible() {
+            say(&report.to_string())?;
+            let text = "something has to be decided first; to import all the same, add --yes";
+            return Err(text.into());
+        }
+        eprint!("{report}");
+        let answer = prompt::ask("Import all the same? [y/N]")?;
+        match answer.trim().to_lowercase().as_str() {
+            "y" | "yes" => Ok(()),
+            _ => Err("nothing was done".into()),
+        }
+    }
+
+    fn deliver(&self, client: &Client, dump: Dump) -> Result<Done, Failure> {
+        let name = self.dump.file_name().unwrap_or(self.dump.as_os_str());
+        let (source, id) = (
+            name.to_string_lossy().into_owned(),
+            HEXLOWER.encode(&dump.id),
+        );
+        let query = format!("id={id}&replace={}&dryRun={}", self.replace, self.check);
+        let (total, mut oldest, mut ticker) = (dump.messages, dump.oldest, Ticker::new());
+        let mut send = |batch: Batch| {
+            ticker.show(|| batch.progress(total))?;
+            let done = send(client, &query, &batch).map_err(Problem::Taker)?;
+            if let Some(oldest) = oldest.take() {
+                warn(oldest, done.archive_days);
+            }
+            Ok(done)
+        };
+        let done = dump.deliver(source, &|file| Box::new(file), &mut send);
+        done.map_err(|problem| match problem {
+            Problem::Taker(failure) => failure,
+            other => other.into(),
+        })
+    }
+
+    fn show_report(&self, report: &Report) -> Result<(), Failure> {
+        match self.output.is_for_people() {
+            true => say(&report.to_string()),
+            false if self.output.is_quiet() => Ok(()),
+            false => self.output.record(report.to_json().to_string().as_bytes()),
+        }
+    }
+
+    fn show_done(&self, done: &Done) -> Result<(), Failure> {
+        match self.output.is_for_people() {
+            true => say(&done.to_string()),
+            false if self.output.is_quiet() => Ok(()),
+            false => self.output.record(serde_json::to_vec(done)?.as_slice()),
+        }
+    }
+}
+
+/// Warns if some messages are older than the archive's retention period.
+fn warn(oldest: Timestamp, days: u32) {
+    if days > 0 && oldest < Timestamp::now().earlier(DAY * days) {
+        eprintln!(
+            "hearth: the archive keeps messages for {days} days, and some are older: to keep them, interrupt the import, set archive_days for all nodes, and import again"
+        );
+    }
+}
+
+/// A property of the cluster, masked if it is a secret. `None` if it is unset or cannot be read.
+fn property(client: &Client, key: &str) -> Option<String> {
+    let path = path(PROPERTY, |_| Some(key.to_owned())).ok()?;
+    let answer = client.ask(&question(PROPERTY, &path).ok()?).ok()?;
+    let property: serde_json::Value = answer.json().ok()?;
+    property.get("value")?.as_str().map(str::to_owned)
+}
+
+fn send(client: &Client, query: &str, batch: &Batch) -> Result<Done, Failure> {
+    let mut bytes = Vec::new();
+    for line in &batch.lines {
+        serde_json::to_writer(&mut bytes, line)?;
+        bytes.push(b'\n');
+    }
+    let before = batch.before;
+    let path = format!("{}?{query}&before={before}", path(TAKE, |_| None)?);
+    let mut question = question(TAKE, &path)?;
+    question.body = Some(Body {
+        content_type: LINES,
+        bytes,
+    });
+    client.ask(&question)?.json()
+}

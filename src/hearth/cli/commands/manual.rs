@@ -1,0 +1,68 @@
+//! `hearth completion` and `hearth man`: shell completions and manual pages.
+
+use std::fs;
+use std::io::Write;
+use std::path::PathBuf;
+
+use clap::{Args, Command, ValueEnum};
+use clap_complete::Shell;
+use clap_mangen::Man;
+
+use crate::cli::{Failure, say};
+
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum Script {
+    Bash,
+    Zsh,
+    Fish,
+}
+
+#[derive(Args, Debug)]
+pub struct Completion {
+    #[arg(value_enum)]
+    shell: Script,
+}
+
+impl Completion {
+    pub fn run(&self, mut command: Command) -> Result<(), Failure> {
+        let shell = match self.shell {
+            Script::Bash => Shell::Bash,
+            Script::Zsh => Shell::Zsh,
+            Script::Fish => Shell::Fish,
+        };
+        let mut script = Vec::new();
+        clap_complete::generate(shell, &mut command, "hearth", &mut script);
+        say(&String::from_utf8(script)?)
+    }
+}
+
+#[derive(Args, Debug)]
+pub struct Manual {
+    /// An existing directory, such as /usr/share/man/man1.
+    #[arg(value_name = "DIR")]
+    dir: PathBuf,
+}
+
+impl Manual {
+    /// Writes a page for each command, such as `hearth-user-list.1`.
+    pub fn run(&self, mut command: Command) -> Result<(), Failure> {
+        command.build();
+        self.write(&command, "hearth")
+    }
+
+    fn write(&self, command: &Command, name: &str) -> Result<(), Failure> {
+        let command = command.clone().name(name.to_owned());
+        let mut page = Vec::new();
+        Man::new(command.clone()).render(&mut page)?;
+        let file = self.dir.join(format!("{name}.1"));
+        let failed = |error| format!("{}: {error}", file.display());
+        let mut out = fs::File::create(&file).map_err(failed)?;
+        out.write_all(&page).map_err(failed)?;
+        let below = command
+            .get_subcommands()
+            .filter(|below| below.get_name() != "help");
+        below
+            .into_iter()
+            .try_for_each(|below| self.write(below, &format!("{name}-{}", below.get_name())))
+    }
+}

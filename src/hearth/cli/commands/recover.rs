@@ -1,0 +1,136 @@
+//! `hearth recover`: repairs a stopped node. It forms a new cluster from it when the quorum is
+//! lost, or skips a log entry that crashes it.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use hearth_raft::{LogId, NodeId, OpenError, StoppedNode};
+
+use crate::cli::{Failure, say};
+
+#[derive(Args, Debug)]
+pub struct Recover {
+    /// Data directory of the stopped node.
+    #[arg(long, value_name = "DIR", default_value = "./data")]
+    data_dir: PathBuf,
+    /// Discard the log entry at this index and keep the membership. Stop all nodes, and run the
+    /// command with the same index on each of them.
+    #[arg(long, value_name = "INDEX")]
+    skip_entry: Option<u64>,
+    /// Apply the change. Without this option, only show what would happen.
+    #[arg(long)]
+    yes: bool,
+}
+
+impl Recover {
+    pub fn run(self) -> Result<(), Failure> {
+        let node = open(&self.data_dir)?;
+        describe(&node)?;
+        match self.skip_entry {
+            Some(index) => self.skip(node, index),
+            None => self.force_new_cluster(node),
+        }
+    }
+
+    fn force_new_cluster(&self, node: StoppedNode) -> Result<(), Failure> {
+        if !self.yes {
+            close(node)?;
+            return say(
+                "nothing is changed; with --yes this node would become the only member of a new cluster, which rejects the nodes of the old one\n",
+            );
+        }
+        let me = node.identity().node_id;
+        let cluster = block_on(node.recover())?;
+        say(&format!(
+            "node {me} is now the only member of cluster {cluster}: start it as before; once it is ready, the others join it with empty data directories. This node may lack uploaded files: keep the `files` directories of the others until `hearth cluster status` reports none as lost\n"
+        ))
+    }
+
+    fn skip(&self, node: StoppedNode, index: u64) -> Result<(), Failure> {
+        let plan = match node.plan_skip(index) {
+            Ok(plan) => plan,
+            Err(error) => {
+                close(node)?;
+                return Err(error.into());
+            }
+        };
+        match plan.entries.split_first() {
+            None if plan.is_done => say(&format!("skip      entry {index} is already skipped\n"))?,
+            None => say(&format!(
+                "skip      entry {index}, which this node has not received yet\n"
+            ))?,
+            Some((entry, retries)) => {
+                say(&format!("skip      {entry}\n"))?;
+                for retry in retries {
+                    say(&format!("retry     {retry}\n"))?;
+                }
+            }
+        }
+        if !self.yes {
+            close(node)?;
+            return say(&format!(
+                "nothing is changed; with --yes this node would discard entry {index} permanently\n"
+            ));
+        }
+        let lacks_entry = plan.entries.is_empty() && !plan.is_done;
+        let cluster = block_on(node.skip(plan))?;
+        if lacks_entry {
+            say(&format!(
+                "warning: this node has no entry {index}, so only its cluster id has changed; if no other node has it either, the index was wrong\n"
+            ))?;
+        }
+        say(&format!(
+            "entry {index} is skipped, and the cluster id is now {cluster}; run the same command on every other node, then start them all\n"
+        ))
+    }
+}
+
+/// Opens the data directory of a stopped node without applying its log.
+pub(crate) fn open(dir: &Path) -> Result<StoppedNode, Failure> {
+    if !dir.join("node.json").exists() {
+        return Err(format!("{} is not a data directory", dir.display()).into());
+    }
+    Ok(StoppedNode::open(dir)?)
+}
+
+pub(crate) fn close(node: StoppedNode) -> Result<(), Failure> {
+    block_on(node.close())
+}
+
+fn block_on<T>(work: impl Future<Output = Result<T, OpenError>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().build()?;
+    Ok(runtime.block_on(work)?)
+}
+
+fn describe(node: &StoppedNode) -> Result<(), Failure> {
+    say(&format!(
+        "node      {}\ncluster   {}\nvoters    {}\n",
+        node.identity().node_id,
+        node.identity().cluster_id,
+        list(&node.voters())
+    ))?;
+    let end = node.last().map_or_else(
+        || "nowhere".to_owned(),
+        |LogId { leader_id, index }| {
+            format!(
+                "in term {} of node {}, at index {index}",
+                leader_id.term, leader_id.node_id
+            )
+        },
+    );
+    say(&format!("log ends  {end}\n"))?;
+    if let Some(index) = node.last_crash().and_then(|crash| crash.index()) {
+        for entry in node.describe(index..index.saturating_add(1))? {
+            say(&format!("crashed   at {entry}\n"))?;
+        }
+    }
+    Ok(())
+}
+
+fn list(voters: &[NodeId]) -> String {
+    voters
+        .iter()
+        .map(NodeId::to_string)
+        .collect::<Vec<_>>()
+        .join(" ")
+}

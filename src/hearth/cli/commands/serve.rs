@@ -1,0 +1,131 @@
+//! `hearth serve`: runs a node until SIGTERM or SIGINT.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use hearth_base::config::Cluster;
+use hearth_base::secrets::Secret;
+use hearth_base::telemetry;
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::cli::process::open_files;
+#[cfg(target_os = "linux")]
+use crate::cli::process::scheduling;
+use crate::cli::process::systemd::{self, ServiceManager};
+use crate::cli::{Failure, Settings};
+use crate::node::{Given, Node};
+
+#[derive(Args, Debug)]
+pub struct Serve {
+    #[command(flatten)]
+    settings: Settings,
+    #[command(flatten)]
+    cluster: ClusterSettings,
+    /// Restore API access after a misconfiguration has locked everyone out: enable the API, remove
+    /// plugin.restapi.allowedIPs and plugin.restapi.httpAuth, and set the API secret to
+    /// HEARTH_API_SECRET. Use it for one start of one node.
+    #[arg(long)]
+    restore_access: bool,
+}
+
+/// Cluster options, which are the same on every start.
+#[derive(Args, Debug)]
+struct ClusterSettings {
+    /// Address and port for traffic between nodes. Without it the node runs standalone.
+    #[arg(long, value_name = "ADDR:PORT")]
+    cluster_listen: Option<std::net::SocketAddr>,
+    /// Address at which other nodes reach this one [default: the listen address].
+    #[arg(long, value_name = "HOST:PORT")]
+    cluster_advertise: Option<String>,
+    /// Nodes to contact when joining. Use the same list everywhere; the alphabetically first one
+    /// creates the cluster.
+    #[arg(long, value_name = "HOST:PORT,…", value_delimiter = ',')]
+    cluster_seeds: Vec<String>,
+    /// Number of seed nodes that must be running before the cluster is created.
+    #[arg(long, value_name = "N")]
+    cluster_bootstrap_expect: Option<usize>,
+    /// File with the cluster secret. HEARTH_CLUSTER_SECRET overrides it. Under systemd, the unit's
+    /// `cluster-secret` credential is used if no file is given.
+    #[arg(long, value_name = "FILE")]
+    cluster_secret_file: Option<PathBuf>,
+}
+
+impl ClusterSettings {
+    fn over(self, cluster: &mut Cluster) {
+        cluster.listen = self.cluster_listen.or(cluster.listen);
+        cluster.advertise = self.cluster_advertise.or(cluster.advertise.take());
+        cluster.bootstrap_expect = self
+            .cluster_bootstrap_expect
+            .unwrap_or(cluster.bootstrap_expect);
+        cluster.secret_file = self
+            .cluster_secret_file
+            .or(cluster.secret_file.take())
+            .or_else(|| systemd::credential("cluster-secret"));
+        if !self.cluster_seeds.is_empty() {
+            cluster.seeds = self.cluster_seeds;
+        }
+    }
+}
+
+impl Serve {
+    pub fn run(self) -> Result<(), Failure> {
+        let Self {
+            settings,
+            cluster,
+            restore_access,
+        } = self;
+        let mut config = settings.load_with(|config| cluster.over(&mut config.cluster))?;
+        telemetry::start(&config.log)?;
+        open_files::provide(&mut config);
+        let given = Given {
+            admin_password: secret("HEARTH_ADMIN_PASSWORD")?,
+            api_secret: secret("HEARTH_API_SECRET")?,
+            cluster_secret: secret("HEARTH_CLUSTER_SECRET")?,
+            restore_access,
+        };
+        #[cfg(target_os = "linux")]
+        scheduling::in_batches();
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(threads())
+            .enable_all()
+            .build()?;
+        runtime.block_on(async {
+            let mut terminate = signal(SignalKind::terminate())?;
+            let mut interrupt = signal(SignalKind::interrupt())?;
+            let node = tokio::select! {
+                node = Node::start(config, given) => node?,
+                _ = terminate.recv() => return Ok(()),
+                _ = interrupt.recv() => return Ok(()),
+            };
+            let manager = ServiceManager::from_environment();
+            let broken = tokio::select! {
+                _ = terminate.recv() => None,
+                _ = interrupt.recv() => None,
+                why = node.stopped() => Some(why),
+                never = manager.follow(&node) => match never {},
+            };
+            tracing::info!("stopping");
+            manager.stopping();
+            let stopped = node.stop().await;
+            match broken {
+                Some(why) => Err(format!("the node had to stop: {why}").into()),
+                None => Ok(stopped?),
+            }
+        })
+    }
+}
+
+/// One runtime thread per two CPUs. The REST workers, the actors and the log writer have their own
+/// threads. With more threads than work, each step of a write would wake two of them.
+fn threads() -> usize {
+    hearth_base::config::processors().div_ceil(2)
+}
+
+fn secret(variable: &str) -> Result<Option<Secret>, Failure> {
+    match std::env::var(variable) {
+        Ok(text) if text.trim().is_empty() => Err(format!("{variable} is empty").into()),
+        Ok(text) => Ok(Some(Secret::new(text))),
+        Err(std::env::VarError::NotPresent) => Ok(None),
+        Err(std::env::VarError::NotUnicode(_)) => Err(format!("{variable} is not UTF-8").into()),
+    }
+}

@@ -1,0 +1,210 @@
+//! Storage of contexts: named clusters with their addresses and credentials.
+//!
+//! Each context is a file that only its owner can read.
+
+use std::fs::{self, DirBuilder, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::client::Address;
+use super::{Failure, Status, refusal};
+
+const ENDING: &str = ".toml";
+/// The file that holds the name of the current context.
+const IN_USE: &str = "context";
+
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Context {
+    /// Tried in this order.
+    pub addresses: Vec<String>,
+    /// The API secret or an API key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+    /// An administrator, instead of a secret.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+    /// The certificates to trust instead of the system's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ca: Option<PathBuf>,
+}
+
+impl Context {
+    /// # Errors
+    /// An address is invalid.
+    pub fn parsed(&self) -> Result<Vec<Address>, Failure> {
+        self.addresses
+            .iter()
+            .map(|url| Address::parse(url))
+            .collect()
+    }
+}
+
+/// The contexts of this user.
+#[derive(Debug)]
+pub struct Contexts {
+    dir: PathBuf,
+}
+
+impl Contexts {
+    /// # Errors
+    /// The user has no home directory.
+    pub fn of_user() -> Result<Self, Failure> {
+        let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
+        let config = set("XDG_CONFIG_HOME").map(PathBuf::from);
+        let config = config.or_else(|| Some(PathBuf::from(set("HOME")?).join(".config")));
+        let config = config.ok_or("HOME is not set, so the directory for contexts is unknown")?;
+        Ok(Self {
+            dir: config.join("hearth"),
+        })
+    }
+
+    fn file(&self, name: &str) -> Result<PathBuf, Failure> {
+        let is_good = !name.is_empty()
+            && name.len() <= 64
+            && !name.starts_with('.')
+            && name
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+        if !is_good {
+            return Err(format!(
+                "{name:?}: a context name can contain only letters, digits, -, _ and ."
+            )
+            .into());
+        }
+        Ok(self.dir.join("contexts").join(format!("{name}{ENDING}")))
+    }
+
+    /// # Errors
+    /// The context does not exist, or its file is corrupt.
+    pub fn read(&self, name: &str) -> Result<Context, Failure> {
+        let file = self.file(name)?;
+        let text = fs::read_to_string(&file).map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => {
+                refusal(Status::NotFound, format!("there is no context {name}"))
+            }
+            _ => format!("{}: {error}", file.display()).into(),
+        })?;
+        // The TOML error would quote the line, which may contain the secret.
+        let damaged = |_| format!("{} is damaged", file.display()).into();
+        toml::from_str(&text).map_err(damaged)
+    }
+
+    /// Writes a context atomically.
+    ///
+    /// # Errors
+    /// An I/O error occurred.
+    pub fn write(&self, name: &str, context: &Context) -> Result<(), Failure> {
+        let file = self.file(name)?;
+        self.save(&file, &toml::to_string(context)?)
+    }
+
+    fn save(&self, file: &PathBuf, text: &str) -> Result<(), Failure> {
+        let dir = self.dir.join("contexts");
+        DirBuilder::new().recursive(true).mode(0o700).create(&dir)?;
+        let unfinished = dir.join(format!(".{}", std::process::id()));
+        let mut out = OpenOptions::new()
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(0o600)
+            .open(&unfinished)?;
+        out.write_all(text.as_bytes())?;
+        out.sync_all()?;
+        Ok(fs::rename(&unfinished, file)?)
+    }
+
+    /// # Errors
+    /// The context does not exist.
+    pub fn remove(&self, name: &str) -> Result<(), Failure> {
+        self.read(name)?;
+        fs::remove_file(self.file(name)?)?;
+        if self.in_use().as_deref() == Some(name) {
+            fs::remove_file(self.dir.join(IN_USE))?;
+        }
+        Ok(())
+    }
+
+    /// The names, sorted.
+    ///
+    /// # Errors
+    /// The directory cannot be read.
+    pub fn names(&self) -> Result<Vec<String>, Failure> {
+        let entries = match fs::read_dir(self.dir.join("contexts")) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let files = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        let names = files.filter(|file| !file.starts_with('.'));
+        let mut names: Vec<String> = names
+            .filter_map(|file| file.strip_suffix(ENDING).map(str::to_owned))
+            .collect();
+        names.sort();
+        Ok(names)
+    }
+
+    /// The current context, which is used unless another is named.
+    pub fn in_use(&self) -> Option<String> {
+        let name = fs::read_to_string(self.dir.join(IN_USE)).ok()?;
+        Some(name.trim().to_owned()).filter(|name| !name.is_empty())
+    }
+
+    /// # Errors
+    /// The context does not exist, or an I/O error occurred.
+    pub fn select(&self, name: &str) -> Result<(), Failure> {
+        self.read(name)?;
+        self.save(&self.dir.join(IN_USE), &format!("{name}\n"))
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn a_context_is_kept_for_its_owner_alone() {
+        let home = tempfile::tempdir().unwrap();
+        let contexts = Contexts {
+            dir: home.path().join("hearth"),
+        };
+        assert_eq!(contexts.names().unwrap(), [""; 0]);
+        let context = Context {
+            addresses: vec!["http://a:1".into(), "http://b:1".into()],
+            secret: Some("s3cret".into()),
+            ..Context::default()
+        };
+        contexts.write("home", &context).unwrap();
+        contexts.select("home").unwrap();
+        assert_eq!(contexts.in_use().as_deref(), Some("home"));
+        assert_eq!(contexts.names().unwrap(), ["home"]);
+        let file = contexts.file("home").unwrap();
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+        assert_eq!(contexts.read("home").unwrap().addresses, context.addresses);
+        contexts.remove("home").unwrap();
+        assert_eq!(contexts.in_use(), None);
+        assert!(contexts.select("home").is_err());
+        for bad in ["", "../x", ".x", "a/b", "a b"] {
+            assert!(contexts.write(bad, &context).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_file_does_not_show_its_secret() {
+        let home = tempfile::tempdir().unwrap();
+        let contexts = Contexts {
+            dir: home.path().to_owned(),
+        };
+        contexts.write("x", &Context::default()).unwrap();
+        fs::write(contexts.file("x").unwrap(), "secret = \"s3cret").unwrap();
+        let said = contexts.read("x").unwrap_err().to_string();
+        assert!(!said.contains("s3cret"), "{said}");
+    }
+}

@@ -1,0 +1,82 @@
+//! Formats JSON values of the API as table cells.
+
+use chrono::{DateTime, SecondsFormat};
+use hearth_base::single_line::escaped;
+use serde_json::Value;
+
+use crate::cli::arguments::SUBSCRIPTIONS;
+
+/// Formats a value. Its field name, `key`, distinguishes timestamps from other numbers.
+pub fn text(key: &str, value: &Value) -> String {
+    if let Some(words) = value.as_i64().and_then(|number| words(key, number)) {
+        return words;
+    }
+    match value {
+        Value::Null => String::new(),
+        Value::Bool(true) => "yes".to_owned(),
+        Value::Bool(false) => "no".to_owned(),
+        Value::String(text) => plain(text),
+        Value::Array(items) => {
+            let items = items.iter().map(|item| text("", item));
+            items.collect::<Vec<_>>().join(", ")
+        }
+        Value::Object(fields) => match (fields.get("key"), fields.get("value")) {
+            (Some(key), Some(value)) => format!("{}={}", text("", key), text("", value)),
+            _ => plain(&value.to_string()),
+        },
+        Value::Number(number) => number.to_string(),
+    }
+}
+
+/// Formats a number that is a timestamp (in UTC) or an enum value.
+fn words(key: &str, number: i64) -> Option<String> {
+    let at = match key {
+        "subscriptionType" => {
+            let word = SUBSCRIPTIONS.get(usize::try_from(number).ok()?)?;
+            return Some((*word).to_owned());
+        }
+        "timestamp" => DateTime::from_timestamp(number, 0),
+        _ if key.ends_with("Date") || key == "joinedTime" => {
+            DateTime::from_timestamp_millis(number)
+        }
+        _ => None,
+    };
+    at.map(|at| at.to_rfc3339_opts(SecondsFormat::Secs, true))
+}
+
+/// Escapes control and bidirectional formatting characters, because names are chosen by users.
+fn plain(text: &str) -> String {
+    escaped(text.to_owned(), |c| {
+        c.is_control()
+            || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_name_cannot_change_the_terminal() {
+        assert_eq!(
+            text("name", &json!("a\u{1b}[2J\tb\n")),
+            "a\\u{1b}[2J\\tb\\n"
+        );
+        assert_eq!(text("name", &json!("x\u{202e}y")), "x\\u{202e}y");
+    }
+
+    #[test]
+    fn times_are_in_utc_and_lists_on_one_line() {
+        let ms = json!(1_700_000_000_123_i64);
+        assert_eq!(text("creationDate", &ms), "2023-11-14T22:13:20Z");
+        assert_eq!(
+            text("timestamp", &json!(1_700_000_000)),
+            "2023-11-14T22:13:20Z"
+        );
+        assert_eq!(text("priority", &json!(5)), "5");
+        let properties = json!([{"key": "shift", "value": "night"}, {"key": "a", "value": ""}]);
+        assert_eq!(text("properties", &properties), "shift=night, a=");
+    }
+}

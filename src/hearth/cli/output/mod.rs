@@ -1,0 +1,198 @@
+//! Output formats: aligned tables on a terminal, tab-separated values in a pipe, or the API's JSON.
+//!
+//! Results go to standard output, and everything else to standard error.
+
+mod cell;
+mod items;
+mod pretty;
+mod table;
+
+use std::io::{self, BufWriter, IsTerminal, Read, Write};
+
+pub use cell::text;
+use clap::Args;
+use items::{each_item, fields_of};
+use pretty::Pretty;
+use serde_json::Value;
+use table::{Reader, Table};
+
+use super::Failure;
+use super::verb::Column;
+
+#[derive(Args, Clone, Debug, Default)]
+pub struct Output {
+    /// Print the API's JSON, optionally only some fields: --json=name,email.
+    #[arg(long, global = true, value_name = "FIELD,…", num_args = 0..=1, require_equals = true)]
+    #[arg(
+        default_missing_value = "",
+        value_delimiter = ',',
+        help_heading = "Output"
+    )]
+    json: Option<Vec<String>>,
+    /// Print only names, one per line.
+    #[arg(
+        long,
+        short,
+        global = true,
+        conflicts_with = "json",
+        help_heading = "Output"
+    )]
+    quiet: bool,
+}
+
+impl Output {
+    /// Whether `--quiet` is set.
+    pub const fn is_quiet(&self) -> bool {
+        self.quiet
+    }
+
+    /// Whether the output is human-readable, that is, neither `--json` nor `--quiet` is set.
+    pub const fn is_for_people(&self) -> bool {
+        self.json.is_none() && !self.quiet
+    }
+
+    /// Prints a list as it is received. The first column holds the names.
+    ///
+    /// # Errors
+    /// The list is truncated, or standard output is closed.
+    pub fn list(&self, document: impl Read, columns: &[Column]) -> Result<(), Failure> {
+        let mut out = stdout();
+        match &self.json {
+            Some(fields) if is_all(fields) => return self.copy_json(document),
+            Some(fields) => return pick_each(document, fields, &mut out),
+            None => {}
+        }
+        let cell = |item: &Value, key: &str| match item {
+            Value::Object(fields) => text(key, fields.get(key).unwrap_or(&Value::Null)),
+            item => text(key, item),
+        };
+        if let (true, Some((_, name))) = (self.quiet, columns.first()) {
+            each_item(document, &mut |item| {
+                Ok(writeln!(out, "{}", cell(item, name))?)
+            })?;
+            return Ok(out.flush()?);
+        }
+        let head = columns.iter().map(|(head, _)| *head);
+        let mut table = Table::new(out, reader(), head);
+        each_item(document, &mut |item| {
+            let cells = columns.iter().map(|(_, key)| cell(item, key)).collect();
+            Ok(table.row(cells)?)
+        })?;
+        Ok(table.finish()?)
+    }
+
+    /// Prints one item of an endless stream.
+    ///
+    /// # Errors
+    /// Standard output is closed.
+    pub fn line(&self, item: &Value, columns: &[Column]) -> Result<(), Failure> {
+        let mut out = io::stdout().lock();
+        let mut cells = columns.iter().map(|(_, key)| text(key, &item[*key]));
+        let line = match (&self.json, self.quiet) {
+            (Some(fields), _) if is_all(fields) => item.to_string(),
+            (Some(fields), _) => picked(|name| item.get(name), fields),
+            (None, true) => cells.next().unwrap_or_default(),
+            (None, false) => cells.collect::<Vec<_>>().join("\t"),
+        };
+        writeln!(out, "{line}")?;
+        Ok(out.flush()?)
+    }
+
+    /// Prints one object, with one field per line.
+    ///
+    /// # Errors
+    /// The response is not JSON, or standard output is closed.
+    pub fn record(&self, document: impl Read) -> Result<(), Failure> {
+        let mut out = stdout();
+        let fields = match &self.json {
+            Some(fields) if is_all(fields) => return self.copy_json(document),
+            fields => fields.as_deref().unwrap_or_default(),
+        };
+        let known = fields_of(document)?;
+        if self.json.is_some() {
+            let find = |name: &str| known.iter().find(|(key, _)| key == name);
+            let json = picked(|name| find(name).map(|(_, value)| value), fields);
+            Pretty::new(&mut out).write_all(json.as_bytes())?;
+            writeln!(out)?;
+        } else if self.quiet {
+            let first = known.first().map(|(key, value)| text(key, value));
+            writeln!(out, "{}", first.unwrap_or_default())?;
+        } else {
+            let width = known.iter().map(|(key, _)| key.len()).max().unwrap_or(0);
+            for (key, value) in &known {
+                let value = text(key, value);
+                match reader() {
+                    Reader::Person { .. } => writeln!(out, "{key:<width$}  {value}")?,
+                    Reader::Program => writeln!(out, "{key}\t{value}")?,
+                }
+            }
+        }
+        Ok(out.flush()?)
+    }
+
+    /// Prints the response unchanged, followed by a newline.
+    ///
+    /// # Errors
+    /// The response is truncated, or standard output is closed.
+    pub fn copy(&self, mut document: impl Read) -> Result<(), Failure> {
+        let mut out = stdout();
+        io::copy(&mut document, &mut out)?;
+        writeln!(out)?;
+        Ok(out.flush()?)
+    }
+
+    fn copy_json(&self, mut document: impl Read) -> Result<(), Failure> {
+        let mut out = stdout();
+        io::copy(&mut document, &mut Pretty::new(&mut out))?;
+        writeln!(out)?;
+        Ok(out.flush()?)
+    }
+}
+
+fn stdout() -> impl Write {
+    BufWriter::with_capacity(64 << 10, io::stdout().lock())
+}
+
+fn reader() -> Reader {
+    let is_set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    let is_dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
+    match io::stdout().is_terminal() {
+        true => Reader::Person {
+            colour: !is_set("NO_COLOR") && !is_dumb,
+        },
+        false => Reader::Program,
+    }
+}
+
+/// Whether `--json` names no field.
+fn is_all(fields: &[String]) -> bool {
+    fields.iter().all(String::is_empty)
+}
+
+fn pick_each(document: impl Read, fields: &[String], out: &mut impl Write) -> Result<(), Failure> {
+    let mut json = Pretty::new(&mut *out);
+    json.write_all(b"[")?;
+    let mut is_first = true;
+    each_item(document, &mut |item| {
+        let between = if is_first { "" } else { "," };
+        is_first = false;
+        Ok(write!(
+            json,
+            "{between}{}",
+            picked(|name| item.get(name), fields)
+        )?)
+    })?;
+    json.write_all(b"]")?;
+    writeln!(out)?;
+    Ok(out.flush()?)
+}
+
+/// An object with only these fields, in this order.
+fn picked<'v>(field: impl Fn(&str) -> Option<&'v Value>, fields: &[String]) -> String {
+    let member = |name: &String| {
+        let value = field(name).unwrap_or(&Value::Null);
+        format!("{}:{value}", Value::from(name.as_str()))
+    };
+    let members: Vec<String> = fields.iter().map(member).collect();
+    format!("{{{}}}", members.join(","))
+}

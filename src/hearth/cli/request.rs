@@ -1,0 +1,335 @@
+//! Executes a [`Verb`]: builds the request from the arguments and prints the response.
+
+use std::path::PathBuf;
+
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+use hearth_rest::routes::{Endpoint, Gives, Parameter, Takes};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::{Map, Value};
+use ureq::http::{Method, header};
+
+use super::arguments::{FILE, Field, Kind, SUBSCRIPTIONS, parameters, query_id};
+use super::client::{Answer, Body, Question};
+use super::pagination::Pages;
+use super::prompt;
+use super::shell::Shell;
+use super::verb::{Current, Form, Target, Verb};
+use super::{Failure, Status, refusal};
+
+/// The characters to percent-encode in a path segment or query value.
+const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'@');
+
+pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let last = verb.positional().pop().unwrap_or_default();
+    if !verb.many {
+        let name = text(matches, last);
+        shell.confirm(verb, matches, name.as_slice())?;
+        return one(shell, verb, matches, &|id| text(matches, id));
+    }
+    let names: Vec<String> = texts(matches, last);
+    shell.confirm(verb, matches, &names)?;
+    names.iter().try_for_each(|name| {
+        let named = |id: &str| match id == last {
+            true => Some(name.clone()),
+            false => text(matches, id),
+        };
+        one(shell, verb, matches, &named)?;
+        shell.done(verb, name);
+        Ok(())
+    })
+}
+
+type Names<'n> = &'n dyn Fn(&str) -> Option<String>;
+
+/// Sends the verb's request and returns the response.
+pub fn answer(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Answer, Failure> {
+    ask(shell, verb, matches, &|id| text(matches, id))
+}
+
+fn ask(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result<Answer, Failure> {
+    let (_, endpoint) = route(verb.target)?;
+    let mut asked = question(verb.target, &path(verb.target, names)?)?;
+    asked.path += &given_query(endpoint, matches);
+    if !matches!(endpoint.takes, Takes::Nothing) {
+        let (body, tag) = body(shell, verb, matches)?;
+        (asked.body, asked.if_match) = (Some(body), tag);
+    }
+    shell.client.ask(&asked)
+}
+
+fn one(shell: &Shell, verb: &Verb, matches: &ArgMatches, names: Names) -> Result<(), Failure> {
+    let (_, endpoint) = route(verb.target)?;
+    let is_paginated = endpoint
+        .pages()
+        .any(|page| is_given(matches, &query_id(page.name)));
+    if is_paginated && !verb.columns.is_empty() {
+        return list_pages(shell, verb, matches, names);
+    }
+    let answer = ask(shell, verb, matches, names)?;
+    match endpoint.gives {
+        Gives::Nothing if verb.many => Ok(()),
+        Gives::Nothing => {
+            let first = verb.positional().first().and_then(|id| names(id));
+            shell.done(verb, &first.unwrap_or_default());
+            Ok(())
+        }
+        Gives::Vcard if answer.status() == 204 => {
+            Err(refusal(Status::NotFound, "there is no vCard"))
+        }
+        Gives::Vcard => shell.output.copy(answer.reader()),
+        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download
+            if verb.columns.is_empty() =>
+        {
+            shell.output.record(answer.reader())
+        }
+        Gives::Entity(_) | Gives::Json(_) | Gives::Changes | Gives::Download => {
+            shell.output.list(answer.reader(), verb.columns)
+        }
+    }
+}
+
+/// Prints a paginated list to its end, or up to `--limit`.
+fn list_pages(
+    shell: &Shell,
+    verb: &Verb,
+    matches: &ArgMatches,
+    names: Names,
+) -> Result<(), Failure> {
+    let (_, endpoint) = route(verb.target)?;
+    let others = parameters(endpoint).filter(|parameter| parameter.name != "limit");
+    let mut asked = question(verb.target, &path(verb.target, names)?)?;
+    asked.path += &query_of(others, matches);
+    let limit = matches.get_one::<i64>(&query_id("limit"));
+    let limit = limit.map_or(usize::MAX, |limit| usize::try_from(*limit).unwrap_or(0));
+    let mut pages = Pages::open(&shell.client, asked, limit)?;
+    let printed = shell.output.list(&mut pages, verb.columns);
+    pages.finish().and(printed)
+}
+
+fn route(target: Target) -> Result<(&'static str, &'static Endpoint), Failure> {
+    let found = target
+        .route()
+        .map(|(route, endpoint)| (route.path, endpoint));
+    found.ok_or_else(|| format!("there is no {} {}", target.method, target.path).into())
+}
+
+/// Builds a request to the endpoint.
+pub fn question(target: Target, path: &str) -> Result<Question, Failure> {
+    let method = Method::from_bytes(target.method.as_bytes())?;
+    Ok(Question::new(method, path))
+}
+
+/// The endpoint's path with its parameters filled in from `names`.
+pub fn path(target: Target, names: impl Fn(&str) -> Option<String>) -> Result<String, Failure> {
+    let parts = target.path.split('/').skip(1).map(|part| {
+        if !part.starts_with('{') {
+            return Ok(part.to_owned());
+        }
+        let name = names(part).filter(|name| !name.is_empty());
+        let name = name.ok_or_else(|| format!("{part} is empty"))?;
+        Ok::<_, Failure>(encoded(&name))
+    });
+    let parts = parts.collect::<Result<Vec<_>, _>>()?;
+    Ok(format!("{}/{}", target.base.path(), parts.join("/")))
+}
+
+pub fn encoded(text: &str) -> String {
+    // Dot segments would change the path.
+    match text {
+        "." => "%2E".to_owned(),
+        ".." => "%2E%2E".to_owned(),
+        text => utf8_percent_encode(text, PLAIN).to_string(),
+    }
+}
+
+/// The query string of the options that were given, including the question mark.
+///
+/// # Errors
+/// There is no such endpoint.
+pub fn query(target: Target, matches: &ArgMatches) -> Result<String, Failure> {
+    Ok(given_query(route(target)?.1, matches))
+}
+
+fn given_query(endpoint: &Endpoint, matches: &ArgMatches) -> String {
+    query_of(parameters(endpoint), matches)
+}
+
+fn query_of(parameters: impl Iterator<Item = &'static Parameter>, matches: &ArgMatches) -> String {
+    let mut query = String::new();
+    for parameter in parameters {
+        let id = query_id(parameter.name);
+        if !is_given(matches, &id) {
+            continue;
+        }
+        let value = match (parameter.kind, parameter.name) {
+            ("integer", _) => matches.get_one::<i64>(&id).map(i64::to_string),
+            ("boolean", _) => Some("true".to_owned()),
+            _ => matches.get_one::<String>(&id).cloned(),
+        };
+        query.push(if query.is_empty() { '?' } else { '&' });
+        query += &format!("{}={}", parameter.name, encoded(&value.unwrap_or_default()));
+    }
+    query
+}
+
+fn is_given(matches: &ArgMatches, id: &str) -> bool {
+    matches!(matches.try_contains_id(id), Ok(true))
+        && matches.value_source(id) == Some(ValueSource::CommandLine)
+}
+
+/// The last value of an argument.
+pub fn text(matches: &ArgMatches, id: &str) -> Option<String> {
+    texts(matches, id).pop()
+}
+
+/// All values of an argument.
+pub fn texts(matches: &ArgMatches, id: &str) -> Vec<String> {
+    let values = matches.try_get_many::<String>(id).ok().flatten();
+    values.into_iter().flatten().cloned().collect()
+}
+
+/// The request body, and the entity tag for `If-Match`.
+fn body(
+    shell: &Shell,
+    verb: &Verb,
+    matches: &ArgMatches,
+) -> Result<(Body, Option<String>), Failure> {
+    if let Ok(Some(file)) = matches.try_get_one::<PathBuf>(FILE) {
+        return Ok((Body::of(prompt::read(file)?), None));
+    }
+    let Current { value, tag } = match verb.form {
+        Form::New => Current::default(),
+        Form::Filled(text) => Current {
+            value: serde_json::from_str(text)?,
+            tag: None,
+        },
+        Form::Changed(current) => current(shell, verb, matches)?,
+    };
+    let mut entity = match value {
+        Value::Object(fields) => fields,
+        _ => Map::new(),
+    };
+    for field in verb.fields() {
+        if let Some(value) = given(verb, &field, matches, entity.get(&field.key))? {
+            entity.insert(field.key, value);
+        }
+    }
+    let entity = Value::Object(entity).to_string();
+    Ok((Body::of(entity.into_bytes()), tag))
+}
+
+/// The value that the user set for a field, if any.
+fn given(
+    verb: &Verb,
+    field: &Field,
+    matches: &ArgMatches,
+    present: Option<&Value>,
+) -> Result<Option<Value>, Failure> {
+    let id = field.key.as_str();
+    if field.kind == Kind::Password {
+        let file = matches.get_one::<PathBuf>(id);
+        let password = match (file, verb.prompts) {
+            (Some(file), _) => Some(prompt::password_in(file)?),
+            (None, true) => Some(prompt::new_password()?),
+            (None, false) => None,
+        };
+        return Ok(password.map(Value::from));
+    }
+    if !is_given(matches, id) {
+        return Ok(None);
+    }
+    Ok(match field.kind {
+        Kind::Text | Kind::Password => text(matches, id).map(Value::from),
+        Kind::Number => matches.get_one::<i64>(id).copied().map(Value::from),
+        Kind::Switch => matches.get_one::<bool>(id).copied().map(Value::from),
+        Kind::Subscription => {
+            let word = text(matches, id);
+            let number = SUBSCRIPTIONS
+                .iter()
+                .position(|known| word.as_deref() == Some(known));
+            number.map(Value::from)
+        }
+        Kind::List => {
+            let items = texts(matches, id).into_iter();
+            Some(items.filter(|item| !item.is_empty()).collect())
+        }
+        Kind::Properties => Some(properties(present, &texts(matches, id))),
+    })
+}
+
+/// Applies `KEY=VALUE` changes to the current properties. A bare key removes its property.
+fn properties(present: Option<&Value>, changes: &[String]) -> Value {
+    let mut all: Vec<Value> = present
+        .and_then(Value::as_array)
+        .cloned()
+        .unwrap_or_default();
+    for change in changes {
+        let (key, value) = match change.split_once('=') {
+            Some((key, value)) => (key, Some(value)),
+            None => (change.as_str(), None),
+        };
+        all.retain(|property| property["key"] != key);
+        all.extend(value.map(|value| serde_json::json!({ "key": key, "value": value })));
+    }
+    Value::Array(all)
+}
+
+/// Fetches the current state of the object that the path names.
+///
+/// # Errors
+/// The object does not exist, or no node is available.
+pub fn current(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<Current, Failure> {
+    let target = Target {
+        method: "GET",
+        ..verb.target
+    };
+    let mut asked = question(target, &path(target, |id| text(matches, id))?)?;
+    asked.path += &query(target, matches)?;
+    let answer = shell.client.ask(&asked)?;
+    let tag = answer.header(header::ETAG);
+    let mut value: Value = answer.json()?;
+    if let Some(fields) = value.as_object_mut() {
+        fields.remove("modificationDate"); // the server sets it
+    }
+    Ok(Current { value, tag })
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::verb::{delete, get};
+
+    #[test]
+    fn a_name_is_one_segment_of_the_path_whatever_it_holds() {
+        let named = |name: &str| {
+            let target = delete("/users/{username}");
+            path(target, |_| Some(name.to_owned())).ok()
+        };
+        let users = "/plugins/restapi/v1/users/";
+        assert_eq!(named("ann@x.org"), Some(format!("{users}ann@x.org")));
+        assert_eq!(named("a/b?c%"), Some(format!("{users}a%2Fb%3Fc%25")));
+        assert_eq!(named(".."), Some(format!("{users}%2E%2E")));
+        assert_eq!(named(""), None);
+        assert!(path(get("/users"), |_| None).is_ok());
+    }
+
+    #[test]
+    fn properties_are_changed_one_by_one() {
+        let present = json!([{"key": "a", "value": "1"}, {"key": "b", "value": "2"}]);
+        let changes = ["a=x=y".to_owned(), "b".to_owned(), "c=".to_owned()];
+        let changed = properties(Some(&present), &changes);
+        assert_eq!(
+            changed,
+            json!([{"key": "a", "value": "x=y"}, {"key": "c", "value": ""}])
+        );
+    }
+}

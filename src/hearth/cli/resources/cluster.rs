@@ -1,0 +1,99 @@
+//! `hearth cluster`: cluster status and node operations.
+
+use clap::ArgMatches;
+use serde_json::Value;
+
+use super::{next, status};
+use crate::cli::Failure;
+use crate::cli::output::text;
+use crate::cli::request;
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+
+pub static CLUSTER: Resource = Resource {
+    name: "cluster",
+    about: "Inspect and manage a running cluster",
+    verbs: VERBS,
+};
+
+pub const OVERVIEW: Target = get("/cluster").own();
+
+static VERBS: &[Verb] = &[
+    verb(
+        "status",
+        "Run the health checks and show each node; the exit status is 7 for anything worse than a warning",
+        OVERVIEW,
+    )
+    .also(&[get("/clustering/status")])
+    .columns(NODES)
+    .run(status::run),
+    verb(
+        "workers",
+        "List the background tasks of all nodes, with their last run and last error",
+        OVERVIEW,
+    )
+    .columns(status::WORKER_COLUMNS)
+    .run(status::workers),
+    verb(
+        "nodes",
+        "Show the members in order of seniority",
+        get("/cluster/nodes").own(),
+    )
+    .also(&[get("/clustering/nodes"), get("/clustering/nodes/{nodeId}")])
+    .columns(NODES),
+    verb(
+        "next",
+        "Show which node can be restarted next without downtime",
+        OVERVIEW,
+    )
+    .columns(next::COLUMNS)
+    .more(next::arguments)
+    .run(next::run),
+    verb(
+        "transfer",
+        "Transfer leadership to another voter",
+        post("/cluster/transfer").own(),
+    )
+    .run(transfer),
+    verb(
+        "drain",
+        "Prepare a node for shutdown: load balancers stop using it, and it gives up leadership",
+        post("/cluster/drain").own(),
+    ),
+    verb(
+        "undrain",
+        "Return a drained node to service without a restart",
+        delete("/cluster/drain").own(),
+    ),
+    verb(
+        "remove",
+        "Remove a node from the cluster permanently; move its data directory away afterwards",
+        delete("/cluster/nodes/{id}").own(),
+    )
+    .care(Care::AskPerson),
+];
+
+const NODES: &[Column] = &[
+    ("ID", "id"),
+    ("PLACE", "place"),
+    ("VOTES", "voter"),
+    ("LEADS", "leader"),
+    ("UP", "up"),
+    ("REACHABLE", "reachable"),
+    ("DRAINING", "draining"),
+    ("APPLIED", "applied"),
+    ("LAG", "lag"),
+    ("VERSION", "version"),
+    ("ADDRESS", "address"),
+    ("UUID", "uuid"),
+];
+
+fn transfer(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let answer = request::answer(shell, verb, matches)?;
+    if !shell.output.is_for_people() {
+        return shell.output.record(answer.reader());
+    }
+    let answer: Value = answer.json()?;
+    let said = format!("node {} leads", text("", &answer["leader"]));
+    shell.output.copy(said.as_bytes())
+}

@@ -1,0 +1,142 @@
+//! `hearth user import`: creates and updates users from a CSV file.
+
+use std::fs::OpenOptions;
+use std::io::{IsTerminal, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+
+use clap::{Arg, ArgMatches, value_parser};
+use encoding_rs::Encoding;
+use hearth_base::clock::Timestamp;
+use hearth_migrate::csv_users::{MadeUp, Staff, encoding_for_label};
+use hearth_service::csv_import::Taken;
+
+use crate::cli::Failure;
+use crate::cli::arguments::query_id;
+use crate::cli::client::{Body, Question};
+use crate::cli::prompt;
+use crate::cli::request::{path, query, question, text};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Verb, post, verb};
+
+const FILE: &str = "list";
+const PASSWORDS: &str = "passwords";
+
+pub const IMPORT: Verb = verb(
+    "import",
+    "Create and update users from a CSV file, after a preview",
+    post("/users").own(),
+)
+.care(Care::Ask)
+.more(arguments)
+.run(import);
+
+fn arguments() -> Vec<Arg> {
+    let file = |id| {
+        Arg::new(id)
+            .value_name("FILE")
+            .value_parser(value_parser!(PathBuf))
+    };
+    vec![
+        file(FILE)
+            .required(true)
+            .help("The CSV file; - for standard input"),
+        file(PASSWORDS).long(PASSWORDS).help(
+            "File for the passwords generated for new users [default: a new file in the current directory]",
+        ),
+    ]
+}
+
+fn import(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let mut people = read(shell, matches, file, &prompt::read(file)?)?.people;
+    let made = MadeUp::fill(&mut people)?;
+    let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
+    asked.path += &query(verb.target, matches)?;
+    asked.body = Some(Body {
+        content_type: "text/csv",
+        bytes: Staff::write(&people),
+    });
+    let preview: Taken = shell.client.ask(&asked.with("dryRun=true"))?.json()?;
+    if shell.client.is_trying() || preview.changes_nothing() {
+        return show(shell, &preview);
+    }
+    if std::io::stderr().is_terminal() && !shell.output.is_quiet() {
+        eprint!("{preview}");
+    }
+    shell.confirm(verb, matches, &[file.display().to_string()])?;
+    let passwords = made.file(&preview.created);
+    if !passwords.is_empty() {
+        let file = keep(matches.get_one::<PathBuf>(PASSWORDS), &passwords)?;
+        eprintln!(
+            "hearth: the passwords of new users are in {}",
+            file.display()
+        );
+    }
+    send(shell, &asked)
+}
+
+fn send(shell: &Shell, asked: &Question) -> Result<(), Failure> {
+    show(shell, &shell.client.ask(asked)?.json()?)
+}
+
+fn show(shell: &Shell, taken: &Taken) -> Result<(), Failure> {
+    match shell.output.is_for_people() {
+        true => shell.output.copy(taken.to_string().trim_end().as_bytes())?,
+        false => shell.output.record(serde_json::to_vec(taken)?.as_slice())?,
+    }
+    match taken.refused.len() {
+        0 => Ok(()),
+        count => Err(format!("{count} people were refused").into()),
+    }
+}
+
+/// The value of `--encoding`.
+pub fn encoding(matches: &ArgMatches) -> Result<Option<&'static Encoding>, Failure> {
+    let label = text(matches, &query_id("encoding"));
+    Ok(label.as_deref().map(encoding_for_label).transpose()?)
+}
+
+/// Parses a CSV list, and reports on standard error how it was read.
+pub fn read(
+    shell: &Shell,
+    matches: &ArgMatches,
+    file: &Path,
+    bytes: &[u8],
+) -> Result<Staff, Failure> {
+    let staff = Staff::read(bytes, encoding(matches)?);
+    let staff = staff.map_err(|error| format!("{}: {error}", file.display()))?;
+    let mut lines = Vec::new();
+    if !shell.output.is_quiet() || !staff.warnings.is_empty() {
+        lines = staff.description();
+    }
+    if !staff.ignored.is_empty() {
+        lines.push(format!("Ignored columns: {}", staff.ignored.join(", ")));
+    }
+    lines.extend(
+        staff
+            .warnings
+            .iter()
+            .map(|warning| format!("hearth: warning: {warning}")),
+    );
+    for line in lines {
+        // The file's text must not control the terminal.
+        eprintln!("{}", line.replace(char::is_control, " "));
+    }
+    Ok(staff)
+}
+
+/// Writes passwords to a file that only the caller can read. It never overwrites a file, which
+/// might hold the only copy of other passwords.
+fn keep(file: Option<&PathBuf>, passwords: &str) -> Result<PathBuf, Failure> {
+    let stamp = Timestamp::now().to_stamp();
+    let second = stamp.split('.').next().unwrap_or_default().replace(':', "");
+    let path = file.map_or_else(|| format!("passwords-{second}Z.csv").into(), Clone::clone);
+    let named = |error| format!("{}: {error}", path.display());
+    let mut options = OpenOptions::new();
+    let created = options.write(true).create_new(true).mode(0o600).open(&path);
+    let mut out = created.map_err(named)?;
+    let written = out.write_all(passwords.as_bytes());
+    written.and_then(|()| out.sync_all()).map_err(named)?;
+    Ok(path)
+}

@@ -1,0 +1,27 @@
+//! `hearth file`: lists and deletes uploaded files.
+
+use crate::cli::verb::{Care, Resource, Verb, delete, get, verb};
+
+pub static FILES: Resource = Resource {
+    name: "file",
+    about: "List and delete uploaded files",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb("list", "List files, newest first", get("/files").own()).columns(&[
+        ("FILE", "id"),
+        ("USER", "username"),
+        ("NAME", "name"),
+        ("TYPE", "type"),
+        ("SIZE", "size"),
+        ("SINCE", "creationDate"),
+    ]),
+    verb(
+        "delete",
+        "Delete files by id",
+        delete("/files/{file}").own(),
+    )
+    .for_each()
+    .care(Care::Ask),
+];

@@ -1,0 +1,181 @@
+//! `hearth job`: submits and monitors bulk jobs.
+
+use std::path::{Path, PathBuf};
+use std::thread::sleep;
+use std::time::Duration;
+
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use hearth_migrate::csv_users::to_utf8;
+use hearth_migrate::json_lines::reject_array;
+use hearth_service::csv_import::Notices;
+use serde_json::{Map, Value};
+
+use super::csv_import;
+use crate::cli::Failure;
+use crate::cli::client::Body;
+use crate::cli::progress::Ticker;
+use crate::cli::prompt;
+use crate::cli::request::{path, query, question};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, verb};
+
+const ALL: &str = "/jobs";
+const ONE: &str = "/jobs/{job}";
+const SHOW: Target = get(ONE).own();
+const FILE: &str = "lines";
+const DETACH: &str = "detach";
+/// The response fields specific to a CSV upload. Human-readable output prints them on standard
+/// error instead.
+const CSV_FIELDS: [&str; 9] = [
+    "locked",
+    "skipped",
+    "newGroups",
+    "columns",
+    "ignored",
+    "encoding",
+    "separator",
+    "warnings",
+    "sample",
+];
+/// How often a job's progress is polled.
+const ROUND: Duration = Duration::from_millis(500);
+
+pub static JOBS: Resource = Resource {
+    name: "job",
+    about: "Submit and monitor bulk jobs",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb("list", "List the jobs", get(ALL).own()).columns(&[
+        ("JOB", "id"),
+        ("STATE", "state"),
+        ("TOTAL", "total"),
+        ("DONE", "done"),
+        ("FAILED", "failed"),
+        ("BY", "by"),
+        ("BEGUN", "begun"),
+    ]),
+    verb("show", "Show a job's progress", SHOW),
+    verb(
+        "failures",
+        "List a job's failed lines",
+        get("/jobs/{job}/failures").own(),
+    )
+    .columns(FAILURES),
+    verb(
+        "create",
+        "Submit a file with one JSON request per line, or a CSV list of users",
+        post(ALL).own(),
+    )
+    .more(arguments)
+    .run(create),
+    verb(
+        "stop",
+        "Stop a job, or delete a finished one",
+        delete(ONE).own(),
+    )
+    .care(Care::AskPerson),
+];
+
+const FAILURES: &[Column] = &[
+    ("LINE", "line"),
+    ("STATUS", "status"),
+    ("MESSAGE", "message"),
+    ("ABOUT", "resource"),
+];
+
+fn arguments() -> Vec<Arg> {
+    vec![
+        Arg::new(FILE)
+            .value_name("FILE")
+            .required(true)
+            .value_parser(value_parser!(PathBuf))
+            .help("The job file; - for standard input"),
+        Arg::new(DETACH)
+            .long(DETACH)
+            .action(ArgAction::SetTrue)
+            .help("Do not wait for the job to finish"),
+    ]
+}
+
+fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let file = matches.get_one::<PathBuf>(FILE).ok_or("there is no file")?;
+    let mut asked = question(verb.target, &path(verb.target, |_| None)?)?;
+    asked.path += &query(verb.target, matches)?;
+    asked.body = Some(body(shell, matches, file)?);
+    let mut job: Value = shell.client.ask(&asked)?.json()?;
+    if !shell.client.is_trying() && !matches.get_flag(DETACH) {
+        follow(shell, &mut job)?;
+    }
+    if shell.output.is_for_people() {
+        eprint!("{}", serde_json::from_value::<Notices>(job.clone())?);
+        if let Some(fields) = job.as_object_mut() {
+            fields.retain(|name, _| !CSV_FIELDS.contains(&name.as_str()));
+        }
+    }
+    shell.output.record(job.to_string().as_bytes())?;
+    match (job["failed"].as_u64(), job["id"].as_str()) {
+        (Some(1..), Some(id)) if !shell.client.is_trying() => {
+            Err(format!("some lines failed: hearth job failures {id}").into())
+        }
+        (Some(1..), _) => Err("some lines would fail".into()),
+        _ if job["state"] == "stopped" => {
+            Err("the job was stopped before all lines were executed".into())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Reads a job file: newline-delimited JSON, which is sent as UTF-8, or else a CSV list of users.
+fn body(shell: &Shell, matches: &ArgMatches, file: &Path) -> Result<Body, Failure> {
+    let bytes = prompt::read(file)?;
+    let decoded = to_utf8(&bytes, csv_import::encoding(matches)?);
+    let text = decoded
+        .clone()
+        .unwrap_or_else(|_| String::from_utf8_lossy(&bytes));
+    let invalid = |why: String| format!("{}: {why}", file.display());
+    if !is_json_lines(text.trim_start_matches('\u{feff}')).map_err(invalid)? {
+        csv_import::read(shell, matches, file, &bytes)?;
+        let content_type = "text/csv";
+        return Ok(Body {
+            content_type,
+            bytes,
+        });
+    }
+    let text = decoded.map_err(|error| invalid(error.to_string()))?;
+    Ok(Body {
+        content_type: "application/x-ndjson",
+        bytes: text.into_owned().into_bytes(),
+    })
+}
+
+/// # Errors
+/// The text is JSON, but not in the form of one request per line.
+fn is_json_lines(text: &str) -> Result<bool, String> {
+    let text = text.trim_start();
+    reject_array(text)?;
+    let is_comment = |line: &str| line.starts_with('#') || line.starts_with("//");
+    let mut lines = text.lines().map(str::trim);
+    let first = lines.find(|line| !line.is_empty() && !is_comment(line));
+    match first.is_some_and(|line| line.starts_with('{')) {
+        true if is_comment(text) => Err("a job file cannot have comments; remove them".into()),
+        is_json => Ok(is_json),
+    }
+}
+
+/// Shows a job's progress until it ends. Fields that only the upload response has are kept.
+fn follow(shell: &Shell, job: &mut Value) -> Result<(), Failure> {
+    let id = job["id"].as_str().unwrap_or_default().to_owned();
+    let asked = question(SHOW, &path(SHOW, |_| Some(id.clone()))?)?;
+    let mut ticker = Ticker::new();
+    while matches!(job["state"].as_str(), Some("arriving" | "running")) {
+        ticker.show(|| format!("{} of {} lines", job["done"], job["total"]))?;
+        sleep(ROUND);
+        let current: Map<String, Value> = shell.client.ask(&asked)?.json()?;
+        for (name, value) in current {
+            job[name] = value;
+        }
+    }
+    Ok(())
+}

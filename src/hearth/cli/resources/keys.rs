@@ -1,0 +1,166 @@
+//! `hearth key`: scoped API keys.
+
+use clap::{Arg, ArgMatches, value_parser};
+use serde_json::{Map, Value, json};
+
+use super::permissions;
+use crate::cli::Failure;
+use crate::cli::client::Body;
+use crate::cli::request::{current, path, question, text};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, put, verb};
+
+const KEYS: &str = "/keys";
+const KEY: &str = "/keys/{name}";
+
+pub static API_KEYS: Resource = Resource {
+    name: "key",
+    about: "Manage scoped, expiring API keys",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb("list", "List the API keys", get(KEYS).own()).columns(COLUMNS),
+    verb("show", "Show a key's permissions", get(KEY).own()),
+    verb(
+        "self",
+        "Show the permissions of the key in use",
+        get("/keys/self").own(),
+    ),
+    verb(
+        "create",
+        "Create a key, and print its secret once",
+        post(KEYS).own(),
+    )
+    .named(&[NAME])
+    .more(arguments)
+    .run(create),
+    verb(
+        "edit",
+        "Change a key's permissions; omitted options keep their values",
+        put(KEY).own(),
+    )
+    .more(arguments)
+    .run(edit),
+    verb(
+        "rotate",
+        "Rotate a key's secret, and print the new one once",
+        post("/keys/{name}/rotate").own(),
+    )
+    .more(overlap)
+    .run(rotate),
+    verb("delete", "Delete keys", delete(KEY).own())
+        .for_each()
+        .care(Care::Ask),
+];
+
+const COLUMNS: &[Column] = &[
+    ("NAME", "name"),
+    ("SCOPES", "scopes"),
+    ("EXPIRES", "expires"),
+    ("ADDRESSES", "addresses"),
+    ("USED", "used"),
+];
+
+const NAME: &str = "name";
+const REQUESTS: &str = "requests";
+const SECONDS: &str = "seconds";
+const OVERLAP: &str = "overlap";
+
+fn arguments() -> Vec<Arg> {
+    let rate = [
+        Arg::new(REQUESTS)
+            .long(REQUESTS)
+            .value_name("N")
+            .value_parser(value_parser!(u32))
+            .help("Rate limit: requests per window, across all nodes [default: no limit]"),
+        Arg::new(SECONDS)
+            .long(SECONDS)
+            .value_name("N")
+            .default_value("60")
+            .requires(REQUESTS)
+            .value_parser(value_parser!(u32))
+            .help("Length of the rate limit window, in seconds"),
+    ];
+    permissions::options().into_iter().chain(rate).collect()
+}
+
+fn overlap() -> Vec<Arg> {
+    let overlap = Arg::new(OVERLAP)
+        .long(OVERLAP)
+        .value_name("SECONDS")
+        .default_value("0")
+        .value_parser(value_parser!(u64))
+        .help("How long the old secret remains valid");
+    vec![overlap]
+}
+
+/// Applies the permission and rate limit options to a request body.
+fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
+    permissions::change(body, matches);
+    if let Some(requests) = matches.get_one::<u32>(REQUESTS) {
+        let rate = json!({ REQUESTS: requests, SECONDS: matches.get_one::<u32>(SECONDS) });
+        body.insert("rate".to_owned(), rate);
+    }
+}
+
+/// Sends a request body, and returns the response body unless the request is a PUT.
+fn send(
+    shell: &Shell,
+    (target, path): (Target, &str),
+    body: Value,
+    tag: Option<String>,
+) -> Result<Option<Value>, Failure> {
+    let mut asked = question(target, path)?;
+    asked.body = Some(Body::of(body.to_string().into_bytes()));
+    asked.if_match = tag;
+    let answer = shell.client.ask(&asked)?;
+    match target.method {
+        "PUT" => Ok(None),
+        _ => Ok(Some(answer.json()?)),
+    }
+}
+
+fn print(shell: &Shell, answer: Option<Value>) -> Result<(), Failure> {
+    let answer = answer.unwrap_or_default();
+    if !shell.output.is_for_people() {
+        return shell.output.record(answer.to_string().as_bytes());
+    }
+    let secret = answer["key"].as_str().unwrap_or_default();
+    shell.output.copy(secret.as_bytes())
+}
+
+fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let mut body = Map::new();
+    body.insert(NAME.to_owned(), text(matches, NAME).into());
+    body.insert(permissions::SCOPES.to_owned(), json!([]));
+    change(&mut body, matches);
+    if !body.contains_key(permissions::EXPIRES) {
+        return Err("an expiry is required: use --expires TIME, or --expires never".into());
+    }
+    let path = path(verb.target, |_| None)?;
+    print(shell, send(shell, (verb.target, &path), body.into(), None)?)
+}
+
+fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let before = current(shell, verb, matches)?;
+    let mut body: Map<String, Value> = serde_json::from_value(before.value)?;
+    let kept = [
+        permissions::SCOPES,
+        permissions::EXPIRES,
+        permissions::ADDRESSES,
+        "rate",
+    ];
+    body.retain(|field, _| kept.contains(&field.as_str()));
+    change(&mut body, matches);
+    let path = path(verb.target, |id| text(matches, id))?;
+    send(shell, (verb.target, &path), body.into(), before.tag)?;
+    shell.done(verb, &text(matches, "{name}").unwrap_or_default());
+    Ok(())
+}
+
+fn rotate(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let body = json!({ OVERLAP: matches.get_one::<u64>(OVERLAP) });
+    let path = path(verb.target, |id| text(matches, id))?;
+    print(shell, send(shell, (verb.target, &path), body, None)?)
+}

@@ -1,0 +1,52 @@
+//! The commands that call the API, with one module for each kind of resource.
+
+mod affiliations;
+mod audit;
+mod cluster;
+mod csv_import;
+mod directory;
+mod files;
+mod groups;
+mod jobs;
+mod keys;
+mod messages;
+mod next;
+mod permissions;
+mod personal;
+mod properties;
+mod pubsub;
+mod quotas;
+mod rooms;
+mod rosters;
+mod services;
+mod sessions;
+mod status;
+#[cfg(test)]
+mod tests;
+mod users;
+mod vcards;
+mod webhooks;
+
+use super::verb::Resource;
+
+/// All resources, in the order of the help.
+pub static RESOURCES: &[&Resource] = &[
+    &users::USERS,
+    &groups::GROUPS,
+    &rosters::CONTACTS,
+    &vcards::VCARDS,
+    &pubsub::PUBSUB,
+    &rooms::CHAT_ROOMS,
+    &services::CHAT_SERVICES,
+    &sessions::SESSIONS,
+    &messages::MESSAGES,
+    &files::FILES,
+    &quotas::QUOTAS,
+    &properties::PROPERTIES_OF_SYSTEM,
+    &jobs::JOBS,
+    &keys::API_KEYS,
+    &webhooks::WEBHOOKS,
+    &audit::AUDIT,
+    &directory::DIRECTORY,
+    &cluster::CLUSTER,
+];

@@ -1,0 +1,176 @@
+//! `hearth cluster next`: finds the node that can safely be restarted now.
+//!
+//! This is all that a rolling restart script needs.
+
+use std::time::{Duration, Instant};
+
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use hearth_cluster::restart::{self, Candidate, Obstacle};
+use serde_json::Value;
+
+use crate::cli::request::{path, question};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Column, Verb};
+use crate::cli::{Failure, Status, refusal, time};
+
+/// How often the cluster is polled.
+const ROUND: Duration = Duration::from_millis(500);
+const WAIT: &str = "wait";
+const BEFORE: &str = "before";
+
+pub const COLUMNS: &[Column] = &[("ID", "id"), ("HOST", "host"), ("ADDRESS", "address")];
+
+pub fn arguments() -> Vec<Arg> {
+    let wait = Arg::new(WAIT)
+        .long("wait")
+        .value_name("SECONDS")
+        .num_args(0..=1)
+        .require_equals(true)
+        .default_missing_value("600")
+        .value_parser(value_parser!(u64))
+        .help("Wait until a node can be restarted, for at most SECONDS [default: 600]");
+    let before = Arg::new(BEFORE)
+        .long("started-before")
+        .value_name("TIME")
+        .action(ArgAction::Set)
+        .value_parser(time::seconds)
+        .help("Consider only nodes started before TIME; the exit status is 3 if there are none");
+    vec![wait, before]
+}
+
+pub fn run(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let wait = matches.get_one::<u64>(WAIT).copied().unwrap_or(0);
+    let before = matches
+        .get_one::<i64>(BEFORE)
+        .map(|at| at.saturating_mul(1000));
+    let asked = question(verb.target, &path(verb.target, |_| None)?)?;
+    let since = Instant::now();
+    loop {
+        let overview = shell
+            .client
+            .ask(&asked)
+            .and_then(|answer| answer.json::<Value>());
+        let why = match overview.map(|overview| choose(&overview, before)) {
+            Ok(Choice::Node(node)) => {
+                let node = Value::Array(vec![node]).to_string();
+                return shell.output.list(node.as_bytes(), verb.columns);
+            }
+            Ok(Choice::AllDone) => {
+                let text = "all nodes have started since";
+                return Err(refusal(Status::NotFound, text));
+            }
+            Ok(Choice::NotNow(why)) => refusal(Status::Unavailable, why),
+            // The node being queried may be the one that is restarting.
+            Err(error) => error,
+        };
+        if since.elapsed() >= Duration::from_secs(wait) {
+            return Err(why);
+        }
+        std::thread::sleep(ROUND);
+    }
+}
+
+#[derive(Debug, PartialEq)]
+enum Choice {
+    Node(Value),
+    AllDone,
+    NotNow(String),
+}
+
+/// Chooses the next node to restart, unless all have started since `before`.
+fn choose(overview: &Value, before: Option<i64>) -> Choice {
+    let nodes = overview["nodes"]
+        .as_array()
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    let is_due = |node: &Value| {
+        let joined = node["joinedTime"].as_i64();
+        before.is_none_or(|before| joined.is_none_or(|joined| joined < before))
+    };
+    if !nodes.iter().any(is_due) {
+        return Choice::AllDone;
+    }
+    let findings = overview["health"]["findings"].as_array();
+    let awaits_files = |node: &Value| {
+        findings.into_iter().flatten().any(|finding| {
+            let text = |name: &str| finding[name].as_str().unwrap_or_default();
+            finding["node"] == node["id"] && restart::awaits_files(text("check"), text("severity"))
+        })
+    };
+    let candidate = |node: &Value| Candidate {
+        place: node["place"].as_u64().filter(|_| node["up"] == true),
+        voter: node["voter"] == true,
+        answers: node["reachable"] == true,
+        draining: node["draining"] == true,
+        lag: node["lag"].as_u64().unwrap_or(0),
+        awaits_files: awaits_files(node),
+    };
+    let candidates: Vec<Candidate> = nodes.iter().map(candidate).collect();
+    match restart::next(&candidates, !overview["leader"].is_null()) {
+        Ok(at) => Choice::Node(nodes[at].clone()),
+        Err(Obstacle::NoLeader) => Choice::NotNow("the cluster has no leader".into()),
+        Err(Obstacle::Node(at, why)) => Choice::NotNow(format!(
+            "no node can be restarted now: node {} {why}",
+            nodes[at]["id"]
+        )),
+        Err(Obstacle::FewVoters(voters)) => Choice::NotNow(format!(
+            "any restart is an interruption, since only {voters} of {} nodes vote",
+            nodes.len()
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hearth_cluster::restart::BEHIND_MAX;
+    use serde_json::json;
+
+    use super::*;
+
+    fn cluster() -> Value {
+        let node = |id: u64, place: u64| {
+            json!({
+                "id": id, "place": place, "joinedTime": place * 1000, "voter": true,
+                "up": true, "reachable": true, "draining": false, "lag": 0,
+            })
+        };
+        json!({ "leader": 1, "nodes": [node(1, 2), node(2, 1), node(3, 3)] })
+    }
+
+    #[test]
+    fn the_node_that_has_run_longest_is_next() {
+        let id = |before| match choose(&cluster(), before) {
+            Choice::Node(node) => node["id"].as_u64(),
+            _ => None,
+        };
+        assert_eq!(id(None), Some(2));
+        assert_eq!(id(Some(1500)), Some(2));
+        assert_eq!(choose(&cluster(), Some(500)), Choice::AllDone);
+    }
+
+    #[test]
+    fn files_that_are_being_replicated_hold_back_a_restart_but_lost_ones_do_not() {
+        for (severity, waits) in [("degraded", true), ("critical", false)] {
+            let mut cluster = cluster();
+            let finding = json!({ "check": "file_replication", "severity": severity, "node": 3 });
+            cluster["health"] = json!({ "findings": [finding] });
+            assert_eq!(matches!(choose(&cluster, None), Choice::NotNow(_)), waits);
+        }
+    }
+
+    #[test]
+    fn no_node_is_next_while_another_is_missing() {
+        for (field, value) in [
+            ("up", json!(false)),
+            ("reachable", json!(false)),
+            ("draining", json!(true)),
+            ("lag", json!(BEHIND_MAX + 1)),
+            ("voter", json!(false)),
+        ] {
+            let mut cluster = cluster();
+            cluster["nodes"][2][field] = value;
+            let choice = choose(&cluster, None);
+            assert!(matches!(choice, Choice::NotNow(_)), "{field}: {choice:?}");
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! The `hearth user` commands that grant, revoke and list permissions. API keys share their
+//! options.
+
+use clap::{Arg, ArgAction, ArgMatches};
+use serde_json::{Map, Value};
+
+use crate::cli::Failure;
+use crate::cli::request::{path, question, text, texts};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Verb, delete, get, put, verb};
+
+const RIGHTS: &str = "/users/{username}/rights";
+
+pub const SCOPES: &str = "scopes";
+pub const EXPIRES: &str = "expires";
+pub const ADDRESSES: &str = "addresses";
+const ADMINISTRATOR: &str = "administrator";
+const NEVER: &str = "never";
+
+pub const LIST: Verb = verb(
+    "rights",
+    "List administrators and delegated administrators with their permissions",
+    get("/rights").own(),
+)
+.columns(&[
+    ("USER", "username"),
+    ("ADMINISTRATOR", ADMINISTRATOR),
+    ("SCOPES", SCOPES),
+    ("EXPIRES", EXPIRES),
+    ("ADDRESSES", ADDRESSES),
+]);
+
+pub const APPOINT: Verb = verb(
+    "appoint",
+    "Make a user an administrator, or a delegated administrator limited to --scope",
+    put(RIGHTS).own(),
+)
+.more(arguments)
+.run(appoint);
+
+pub const DISMISS: Verb = verb(
+    "dismiss",
+    "Revoke the administrative permissions of users",
+    delete(RIGHTS).own(),
+)
+.for_each();
+
+/// The options for scopes, expiry and allowed addresses.
+pub fn options() -> [Arg; 3] {
+    let list = |id, long, value| {
+        Arg::new(id)
+            .long(long)
+            .value_name(value)
+            .value_delimiter(',')
+            .action(ArgAction::Append)
+    };
+    [
+        list(SCOPES, "scope", "SCOPE").help("Scopes to grant, such as users:read or rooms:write"),
+        Arg::new(EXPIRES)
+            .long(EXPIRES)
+            .value_name("TIME")
+            .help("Expiry time, such as 2027-03-01T00:00:00Z, or never"),
+        list(ADDRESSES, "address", "ADDRESS")
+            .help("Allowed IP addresses or ranges [default: anywhere]"),
+    ]
+}
+
+fn arguments() -> Vec<Arg> {
+    let administrator = Arg::new(ADMINISTRATOR)
+        .long(ADMINISTRATOR)
+        .action(ArgAction::SetTrue)
+        .required_unless_present(SCOPES)
+        .conflicts_with(SCOPES)
+        .help("Grant full administrator access");
+    std::iter::once(administrator).chain(options()).collect()
+}
+
+/// Applies the permission options to a request body.
+pub fn change(body: &mut Map<String, Value>, matches: &ArgMatches) {
+    for list in [SCOPES, ADDRESSES] {
+        let given = texts(matches, list);
+        if !given.is_empty() {
+            body.insert(list.to_owned(), given.into());
+        }
+    }
+    if let Some(expires) = text(matches, EXPIRES) {
+        let expires = Some(expires).filter(|time| time != NEVER);
+        body.insert(EXPIRES.to_owned(), expires.into());
+    }
+}
+
+fn appoint(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let mut body = Map::new();
+    let is_administrator = matches.get_flag(ADMINISTRATOR);
+    body.insert(ADMINISTRATOR.to_owned(), is_administrator.into());
+    change(&mut body, matches);
+    let path = path(verb.target, |id| text(matches, id))?;
+    let asked = question(verb.target, &path)?.json(&body.into());
+    shell.client.ask(&asked)?;
+    shell.done(verb, &text(matches, "{username}").unwrap_or_default());
+    Ok(())
+}

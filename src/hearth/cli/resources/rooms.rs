@@ -1,0 +1,127 @@
+//! `hearth room`: chat rooms and their occupants.
+
+use clap::ArgMatches;
+
+use super::affiliations;
+use crate::cli::request::{self, current, path, question, text};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Form, Resource, Verb, delete, get, post, put, verb};
+use crate::cli::{Failure, Status, refusal};
+
+const ROOMS: &str = "/chatrooms";
+const ROOM: &str = "/chatrooms/{roomName}";
+const BULK: &str = "/chatrooms/bulk";
+
+pub static CHAT_ROOMS: Resource = Resource {
+    name: "room",
+    about: "Manage chat rooms",
+    verbs: VERBS,
+};
+
+/// The settings of a room that a client creates. The API's defaults would make a hidden, temporary
+/// room.
+const NEW: &str = r#"{"persistent": true, "publicRoom": true, "canChangeNickname": true,
+"broadcastPresenceRoles": ["moderator", "participant", "visitor"]}"#;
+
+static VERBS: &[Verb] = &[
+    verb("list", "List rooms", get(ROOMS)).columns(&[
+        ("ROOM", "roomName"),
+        ("NAME", "naturalName"),
+        ("PERSISTENT", "persistent"),
+        ("MEMBERS ONLY", "membersOnly"),
+        ("DESCRIPTION", "description"),
+    ]),
+    // A room may be called bulk.
+    verb("show", "Show a room", get(ROOM)).also(&[get(BULK)]),
+    verb(
+        "create",
+        "Create a room, public and persistent by default",
+        post(ROOMS),
+    )
+    .named(&["roomName"])
+    .form(Form::Filled(NEW))
+    .run(create),
+    verb(
+        "create-many",
+        "Create or replace the rooms listed in a file",
+        post(BULK),
+    )
+    .columns(&[
+        ("ROOM", "roomName"),
+        ("RESULT", "resultType"),
+        ("MESSAGE", "message"),
+    ]),
+    verb("edit", "Change a room", put(ROOM))
+        .also(&[put(BULK)])
+        .form(Form::Changed(current)),
+    verb(
+        "destroy",
+        "Destroy rooms, with their settings and affiliations",
+        delete(ROOM),
+    )
+    .also(&[delete(BULK)])
+    .for_each()
+    .care(Care::Confirm),
+    verb(
+        "occupants",
+        "List the occupants of a room",
+        get("/chatrooms/{roomName}/occupants"),
+    )
+    .columns(OCCUPANTS),
+    verb(
+        "participants",
+        "List the occupants with the participant role",
+        get("/chatrooms/{roomName}/participants"),
+    )
+    .columns(&[
+        ("NICKNAME", "jid"),
+        ("ROLE", "role"),
+        ("AFFILIATION", "affiliation"),
+    ]),
+    verb(
+        "history",
+        "Show a room's recent messages",
+        get("/chatrooms/{roomName}/chathistory"),
+    )
+    .columns(&[
+        ("TIME", "delay_stamp"),
+        ("FROM", "from"),
+        ("MESSAGE", "body"),
+    ]),
+    verb(
+        "invite",
+        "Invite users and groups",
+        post("/chatrooms/{roomName}/invite"),
+    )
+    .named(&["jidsToInvite"])
+    .also(&[post("/chatrooms/{roomName}/invite/{jid}")]),
+    affiliations::LIST,
+    affiliations::SET,
+    affiliations::ADD,
+    affiliations::REMOVE,
+];
+
+const OCCUPANTS: &[(&str, &str)] = &[
+    ("NICKNAME", "jid"),
+    ("USER", "userAddress"),
+    ("ROLE", "role"),
+    ("AFFILIATION", "affiliation"),
+];
+
+/// Fails if the room exists. The API would replace it, which nobody expects of `create`.
+fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    if let Some(name) = text(matches, "roomName") {
+        let service = text(matches, "?servicename");
+        let service = service.map(|name| format!("?servicename={}", request::encoded(&name)));
+        let path = path(get(ROOM), |_| Some(name.clone()))? + &service.unwrap_or_default();
+        match shell.client.send(&question(get(ROOM), &path)?)?.status() {
+            404 => {}
+            200 => {
+                let text = format!("the room {name} exists; change it with `hearth room edit`");
+                return Err(refusal(Status::Conflict, text));
+            }
+            _ => drop(shell.client.get(&path)?), // fails with the reason
+        }
+    }
+    request::run(shell, verb, matches)
+}

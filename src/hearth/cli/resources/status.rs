@@ -1,0 +1,141 @@
+//! `hearth cluster status`: the result of the health checks, in one line and in detail.
+
+use clap::ArgMatches;
+use hearth_cluster::checksums::{Comparison, compare};
+use hearth_cluster::health_report::{self, MemberView, NodeLocation, Verdict};
+use serde_json::Value;
+
+use crate::cli::output::text;
+use crate::cli::request::{path, question};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Column, Verb};
+use crate::cli::{Failure, Status, refusal};
+
+pub fn run(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+    let path = path(verb.target, |_| None)? + "?checksum=true";
+    let answer = shell.client.ask(&question(verb.target, &path)?)?;
+    let answer = answer.text()?;
+    let overview = serde_json::from_str(&answer)?;
+    let (is_healthy, summary) = health(&overview);
+    let shown = match shell.output.is_for_people() {
+        true => show(shell, verb, &overview, &summary),
+        false => shell.output.record(answer.as_bytes()),
+    };
+    // A closed pipe must not hide the exit code.
+    match is_healthy {
+        true => shown,
+        // The summary line already explains the failure.
+        false => Err(refusal(Status::Unwell, "")),
+    }
+}
+
+pub const WORKER_COLUMNS: &[Column] = &[
+    ("NAME", "name"),
+    ("NODE", "node"),
+    ("LEADER ONLY", "leaderOnly"),
+    ("LAST RUN", "lastRunDate"),
+    ("FAILING SINCE", "failingSinceDate"),
+    ("LAST FAILURE", "lastErrorDate"),
+    ("LAST ERROR", "lastError"),
+];
+
+/// `hearth cluster workers`
+pub fn workers(shell: &Shell, verb: &Verb, _: &ArgMatches) -> Result<(), Failure> {
+    let path = path(verb.target, |_| None)?;
+    let answer = shell.client.ask(&question(verb.target, &path)?)?;
+    let overview: Value = serde_json::from_str(&answer.text()?)?;
+    let Some(workers) = overview.get("workers") else {
+        return Err("this node runs an older release that does not report its workers".into());
+    };
+    shell
+        .output
+        .list(workers.to_string().as_bytes(), verb.columns)
+}
+
+/// Whether the cluster is healthy, and the headline with one line for each finding.
+fn health(overview: &Value) -> (bool, String) {
+    let Some(health) = overview.get("health") else {
+        let verdict = verdict_for_older_release(overview);
+        return (verdict.is_healthy(), verdict.headline());
+    };
+    let findings = health["findings"].as_array().into_iter().flatten();
+    let findings = findings.map(|finding| {
+        let [severity, check, message] =
+            ["severity", "check", "message"].map(|field| text("", &finding[field]));
+        format!("\n{severity:<10} [{check}] {message}")
+    });
+    let summary = text("", &health["summary"]) + &findings.collect::<String>();
+    (health["healthy"] == true, summary)
+}
+
+/// A node of an older release runs no health checks, but some can be derived from its response.
+fn verdict_for_older_release(overview: &Value) -> Verdict {
+    let nodes = overview["nodes"].as_array();
+    let nodes = nodes.map(Vec::as_slice).unwrap_or_default();
+    let names = health_report::names(&nodes.iter().map(location).collect::<Vec<_>>());
+    let members = nodes.iter().zip(names).map(|(node, name)| MemberView {
+        name,
+        voter: node["voter"] == true,
+        reachable: node["reachable"] == true,
+        lag: node["lag"].as_u64().unwrap_or_default(),
+        checksum: node["checksum"]["value"].as_str().map(Into::into),
+    });
+    Verdict::of_replication(&members.collect::<Vec<_>>(), true)
+}
+
+fn location(node: &Value) -> NodeLocation<'_> {
+    let id = node["id"].as_u64().unwrap_or_default();
+    (node["host"].as_str(), node["address"].as_str(), id)
+}
+
+fn show(shell: &Shell, verb: &Verb, overview: &Value, summary: &str) -> Result<(), Failure> {
+    let field = |name: &str| text("", &overview[name]);
+    let leader = format!("{} in term {}", field("leader"), field("term"));
+    let lines = [
+        ("cluster", field("clusterId")),
+        ("leader", leader),
+        ("voters", field("voters")),
+        ("learners", field("learners")),
+        ("committed", field("committed")),
+        ("format", format_line(overview)),
+        ("state", sameness(&overview["nodes"])),
+    ];
+    let lines =
+        lines.map(|(name, value)| format!("{name:<10} {value}").trim_end().to_owned() + "\n");
+    let said = format!("{summary}\n{}", lines.concat());
+    shell.output.copy(said.as_bytes())?;
+    shell
+        .output
+        .list(overview["nodes"].to_string().as_bytes(), verb.columns)
+}
+
+/// The current storage format, and what blocks the upgrade to the next.
+fn format_line(overview: &Value) -> String {
+    let (now, next) = (text("", &overview["format"]), &overview["nextFormat"]);
+    let Some(format) = next["format"].as_u64() else {
+        return now;
+    };
+    let waits_for = next["waitsFor"].as_array().into_iter().flatten();
+    let nodes: Vec<String> = waits_for
+        .map(|node| format!("node {} ({})", node["id"], text("", &node["why"])))
+        .collect();
+    match nodes.is_empty() {
+        true => format!("{now}; {format} follows in a moment"),
+        false => format!("{now}; {format} waits for {}", nodes.join(", ")),
+    }
+}
+
+/// Compares the checksums of the nodes that responded.
+fn sameness(nodes: &Value) -> String {
+    let nodes = nodes.as_array().map(Vec::as_slice).unwrap_or_default();
+    let sums = nodes.iter().map(|node| node["checksum"]["value"].as_str());
+    let (all, sum) = (nodes.len(), sums.clone().flatten().next());
+    match compare(sums) {
+        Comparison::Unknown => "not compared".to_owned(),
+        Comparison::Equal(compared) => format!(
+            "{compared} of {all} nodes compared, equal: {}",
+            sum.unwrap_or_default()
+        ),
+        Comparison::Different(compared) => format!("DIFFERENT on the {compared} nodes compared"),
+    }
+}

@@ -1,0 +1,68 @@
+//! Checks that every API endpoint has a command.
+
+use clap::ValueEnum;
+
+use super::RESOURCES;
+use crate::cli::commands::health::{LIVE, Part, READY};
+use crate::cli::commands::{backup, export, import, watch};
+use crate::cli::verb::{Base, Target, get};
+
+/// The OpenAPI documents, which are fetched with `hearth api`.
+const DOCUMENTS: [Target; 4] = [
+    get("/openapi.json"),
+    get("/openapi.yaml"),
+    get("/openapi.json").own(),
+    get("/openapi.yaml").own(),
+];
+
+fn covered() -> Vec<Target> {
+    let verbs = RESOURCES.iter().flat_map(|resource| resource.verbs);
+    let verbs = verbs.flat_map(|verb| std::iter::once(&verb.target).chain(verb.also).copied());
+    let health = Part::value_variants().iter().map(|part| get(part.path()));
+    verbs
+        .chain(health)
+        .chain([get(LIVE), get(READY)])
+        .chain([
+            backup::READ,
+            backup::NOTE,
+            export::READ,
+            import::TAKE,
+            watch::READ,
+        ])
+        .chain(DOCUMENTS)
+        .collect()
+}
+
+#[test]
+fn every_endpoint_has_its_command() {
+    let covered = covered();
+    let mut missing = Vec::new();
+    for base in Base::ALL {
+        for route in base.routes() {
+            for endpoint in route.endpoints {
+                let (method, path) = (endpoint.method.as_str(), route.path);
+                if !covered
+                    .iter()
+                    .any(|target| (target.base, target.method, target.path) == (base, method, path))
+                {
+                    missing.push(format!("{method} {}{path}", base.path()));
+                }
+            }
+        }
+    }
+    assert!(missing.is_empty(), "no command for {missing:#?}");
+}
+
+#[test]
+fn every_command_calls_an_endpoint_that_exists() {
+    for target in covered() {
+        assert!(target.route().is_some(), "{target:?}");
+    }
+}
+
+#[test]
+fn the_arguments_of_all_commands_fit_together() {
+    for resource in RESOURCES {
+        resource.command().debug_assert();
+    }
+}

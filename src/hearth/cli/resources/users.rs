@@ -1,0 +1,109 @@
+//! `hearth user`: accounts.
+
+use super::personal;
+use super::{csv_import, permissions};
+use crate::cli::request::current;
+use crate::cli::verb::{Care, Form, Resource, Verb, delete, get, post, put, verb};
+
+const USER: &str = "/users/{username}";
+const GROUPS: &str = "/users/{username}/groups";
+const DEVICES: &str = "/users/{username}/devices";
+const ONE_GROUP: &str = "/users/{username}/groups/{groupName}";
+
+pub static USERS: Resource = Resource {
+    name: "user",
+    about: "Manage accounts",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb("list", "List users", get("/users").own())
+        .also(&[get("/users")])
+        .columns(&[
+            ("USER", "username"),
+            ("NAME", "name"),
+            ("EMAIL", "email"),
+            ("LOCKED", "locked"),
+        ]),
+    verb("show", "Show a user", get(USER).own()).also(&[get(USER)]),
+    verb("create", "Create a user", post("/users"))
+        .named(&["username"])
+        .prompting(),
+    csv_import::IMPORT,
+    verb("edit", "Change a user", put(USER))
+        .only(&["name", "email", "properties"])
+        .form(Form::Changed(current)),
+    verb("rename", "Rename a user", put(USER))
+        .named(&["{username}", "username"])
+        .only(&["username"])
+        .form(Form::Changed(current)),
+    verb("password", "Set the password of a user", put(USER))
+        .only(&["password"])
+        .prompting()
+        .form(Form::Changed(current)),
+    verb("delete", "Delete users and their data", delete(USER))
+        .for_each()
+        .care(Care::Confirm),
+    verb(
+        "export",
+        "Export all of a user's stored data as XML (XEP-0227)",
+        get("/users/{username}/export").own(),
+    )
+    .more(personal::file)
+    .run(personal::export),
+    verb(
+        "erase",
+        "Erase a user, including the messages that no other user has",
+        post("/users/{username}/erasure").own(),
+    )
+    .also(&[personal::BELONGINGS])
+    .care(Care::Ask)
+    .run(personal::erase),
+    verb(
+        "lock",
+        "Lock users out, and close their sessions",
+        post("/lockouts/{username}"),
+    )
+    .for_each(),
+    verb("unlock", "Unlock users", delete("/lockouts/{username}")).for_each(),
+    verb(
+        "remove-avatar",
+        "Remove the avatars of users",
+        delete("/users/{username}/avatar").own(),
+    )
+    .for_each()
+    .care(Care::Ask),
+    verb(
+        "devices",
+        "List the devices that a user has logged in from",
+        get(DEVICES).own(),
+    )
+    .columns(&[
+        ("ID", "id"),
+        ("DEVICE", "name"),
+        ("CLIENT", "software"),
+        ("LAST LOGIN", "lastLogin"),
+        ("TOKEN UNTIL", "tokenUntil"),
+        ("SESSION", "session"),
+    ]),
+    verb(
+        "end-device",
+        "Revoke devices of a user: their sessions are closed, and they need the password again",
+        delete("/users/{username}/devices/{id}").own(),
+    )
+    .for_each(),
+    verb(
+        "end-devices",
+        "Revoke all devices of users",
+        delete(DEVICES).own(),
+    )
+    .for_each(),
+    verb("groups", "List the groups of a user", get(GROUPS)).columns(&[("GROUP", "")]),
+    verb("join", "Add a user to groups", post(GROUPS))
+        .named(&["groupnames"])
+        .also(&[post(ONE_GROUP)]),
+    verb("leave", "Remove a user from groups", delete(GROUPS)).named(&["groupnames"]),
+    permissions::LIST,
+    permissions::APPOINT,
+    permissions::DISMISS,
+];

@@ -1,0 +1,181 @@
+//! `hearth webhook`: manages webhooks.
+
+use std::path::PathBuf;
+
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use serde_json::{Map, Value, json};
+
+use crate::cli::Failure;
+use crate::cli::client::Body;
+use crate::cli::prompt;
+use crate::cli::request::{current, path, question, text, texts};
+use crate::cli::shell::Shell;
+use crate::cli::verb::{Care, Column, Resource, Target, Verb, delete, get, post, put, verb};
+
+const ALL: &str = "/webhooks";
+const ONE: &str = "/webhooks/{webhook}";
+
+pub static WEBHOOKS: Resource = Resource {
+    name: "webhook",
+    about: "Manage webhooks, which push change events to a URL",
+    verbs: VERBS,
+};
+
+static VERBS: &[Verb] = &[
+    verb(
+        "list",
+        "List webhooks, with their delay and the last error",
+        get(ALL).own(),
+    )
+    .columns(COLUMNS),
+    verb("show", "Show a webhook", get(ONE).own()),
+    verb(
+        "create",
+        "Create a webhook, and print its secret once",
+        post(ALL).own(),
+    )
+    .named(&[URL])
+    .more(types)
+    .run(create),
+    verb("edit", "Change a webhook, and re-enable it", put(ONE).own())
+        .more(changes)
+        .run(edit),
+    verb(
+        "rotate",
+        "Rotate a webhook's secret, and print the new one once",
+        post("/webhooks/{webhook}/rotate").own(),
+    )
+    .more(overlap)
+    .run(rotate),
+    verb("delete", "Delete webhooks", delete(ONE).own())
+        .for_each()
+        .care(Care::Ask),
+];
+
+const COLUMNS: &[Column] = &[
+    ("ID", "id"),
+    (URL_HEAD, URL),
+    ("STATE", "state"),
+    ("BEHIND", "behindSeconds"),
+    ("ERROR", "lastError"),
+];
+
+const URL: &str = "url";
+const URL_HEAD: &str = "URL";
+const TYPES: &str = "types";
+const AFTER: &str = "after";
+const AUTHORIZATION_FILE: &str = "authorization-file";
+const NO_AUTHORIZATION: &str = "no-authorization";
+const OVERLAP: &str = "overlap";
+
+fn types() -> Vec<Arg> {
+    let types = Arg::new(TYPES)
+        .long(TYPES)
+        .value_name("TYPE,…")
+        .value_delimiter(',')
+        .help("Event types to deliver, such as users,groups [default: everything you can read]");
+    let after = Arg::new(AFTER)
+        .long(AFTER)
+        .value_name("POSITION")
+        .help("Deliver events after this feed position [default: now]");
+    let authorization = Arg::new(AUTHORIZATION_FILE)
+        .long(AUTHORIZATION_FILE)
+        .value_name("FILE")
+        .value_parser(value_parser!(PathBuf))
+        .help("Send the first line of this file as the Authorization header; - for standard input");
+    vec![types, after, authorization]
+}
+
+fn changes() -> Vec<Arg> {
+    let url = Arg::new(URL)
+        .long(URL)
+        .value_name(URL_HEAD)
+        .help("The new URL");
+    let remove = Arg::new(NO_AUTHORIZATION)
+        .long(NO_AUTHORIZATION)
+        .action(ArgAction::SetTrue)
+        .conflicts_with(AUTHORIZATION_FILE)
+        .help("Stop sending an Authorization header");
+    std::iter::once(url)
+        .chain(types())
+        .chain([remove])
+        .collect()
+}
+
+fn overlap() -> Vec<Arg> {
+    let overlap = Arg::new(OVERLAP)
+        .long(OVERLAP)
+        .value_name("SECONDS")
+        .default_value("86400")
+        .value_parser(value_parser!(u64))
+        .help("How long deliveries are also signed with the old secret");
+    vec![overlap]
+}
+
+/// Applies the options to a request body.
+fn change(body: &mut Map<String, Value>, matches: &ArgMatches) -> Result<(), Failure> {
+    for field in [URL, AFTER] {
+        if let Some(text) = text(matches, field) {
+            body.insert(field.to_owned(), text.into());
+        }
+    }
+    let types = texts(matches, TYPES);
+    if !types.is_empty() {
+        body.insert(TYPES.to_owned(), types.into());
+    }
+    if let Some(file) = matches.get_one::<PathBuf>(AUTHORIZATION_FILE) {
+        body.insert(
+            "authorization".to_owned(),
+            prompt::password_in(file)?.into(),
+        );
+    } else if matches!(
+        matches.try_get_one::<bool>(NO_AUTHORIZATION),
+        Ok(Some(true))
+    ) {
+        body.insert("authorization".to_owned(), "".into());
+    }
+    Ok(())
+}
+
+fn send(shell: &Shell, (target, path): (Target, &str), body: Value) -> Result<Value, Failure> {
+    let mut asked = question(target, path)?;
+    asked.body = Some(Body::of(body.to_string().into_bytes()));
+    let answer = shell.client.ask(&asked)?;
+    match target.method {
+        "PUT" => Ok(Value::Null),
+        _ => answer.json(),
+    }
+}
+
+/// Prints only the secret in human-readable output, and otherwise the whole response with the id.
+fn print(shell: &Shell, answer: &Value) -> Result<(), Failure> {
+    if !shell.output.is_for_people() {
+        return shell.output.record(answer.to_string().as_bytes());
+    }
+    let secret = answer["secret"].as_str().unwrap_or_default();
+    shell.output.copy(secret.as_bytes())
+}
+
+fn create(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let mut body = Map::new();
+    change(&mut body, matches)?;
+    let path = path(verb.target, |_| None)?;
+    print(shell, &send(shell, (verb.target, &path), body.into())?)
+}
+
+fn edit(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let mut body: Map<String, Value> =
+        serde_json::from_value(current(shell, verb, matches)?.value)?;
+    body.retain(|field, _| [URL, TYPES].contains(&field.as_str()));
+    change(&mut body, matches)?;
+    let path = path(verb.target, |id| text(matches, id))?;
+    send(shell, (verb.target, &path), body.into())?;
+    shell.done(verb, &text(matches, "{webhook}").unwrap_or_default());
+    Ok(())
+}
+
+fn rotate(shell: &Shell, verb: &Verb, matches: &ArgMatches) -> Result<(), Failure> {
+    let body = json!({ OVERLAP: matches.get_one::<u64>(OVERLAP) });
+    let path = path(verb.target, |id| text(matches, id))?;
+    print(shell, &send(shell, (verb.target, &path), body)?)
+}

@@ -1,0 +1,60 @@
+//! Checks that the commands and options in the documentation exist.
+#![allow(clippy::unwrap_used, clippy::panic)]
+
+use std::fs;
+use std::path::Path;
+
+use clap::error::ErrorKind;
+
+use super::command;
+
+/// The commands in a document's code blocks and inline code.
+fn documented(text: &str) -> Vec<&str> {
+    let in_sentences = text.split('`').skip(1).step_by(2);
+    let in_sentences = in_sentences.filter(|typed| !typed.contains('\n'));
+    let prompted = |line| str::strip_prefix(line, "$ ").or_else(|| str::strip_prefix(line, "# "));
+    let in_blocks = text.lines().filter_map(prompted);
+    let parts = in_sentences
+        .chain(in_blocks)
+        .flat_map(|typed| typed.split(" | "));
+    parts.filter(|part| part.starts_with("hearth ")).collect()
+}
+
+/// Splits a command into words, up to a redirection or a comment.
+fn words(typed: &str) -> Vec<String> {
+    let mut quoted = false;
+    let apart = |c: char| {
+        quoted ^= matches!(c, '\'' | '"');
+        !quoted && c.is_whitespace()
+    };
+    let words = typed.split(apart).filter(|word| !word.is_empty());
+    words
+        .take_while(|word| !["#", ">", "<"].contains(word))
+        .map(|word| word.replace(['\'', '"'], ""))
+        .collect()
+}
+
+#[test]
+fn the_documentation_names_commands_that_exist() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let mut files = vec![root.join("README.md"), root.join("SECURITY.md")];
+    for folder in ["docs", "docs/operating"] {
+        let found = fs::read_dir(root.join(folder)).unwrap();
+        files.extend(found.map(|file| file.unwrap().path()));
+    }
+    files.retain(|file| file.extension().is_some_and(|kind| kind == "md"));
+    let mut count = 0;
+    for file in files {
+        for typed in documented(&fs::read_to_string(&file).unwrap()) {
+            count += 1;
+            // Inline code may quote only the start of a command, so missing arguments are
+            // tolerated.
+            if let Err(error) = command().try_get_matches_from(words(typed))
+                && let ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand = error.kind()
+            {
+                panic!("{}: {typed}\n{error}", file.display());
+            }
+        }
+    }
+    assert!(count > 50, "only {count} commands");
+}

@@ -1,0 +1,226 @@
+//! Declarative resource commands, such as `user list`: the endpoint that each calls, what it
+//! prints, and which confirmation it needs.
+//!
+//! Arguments are derived from the route table and the entity schemas, so a command takes only a few
+//! lines and picks up new API parameters automatically.
+
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+pub use hearth_rest::routes::Base;
+use hearth_rest::routes::{Endpoint, Route};
+use serde_json::Value;
+
+use super::Failure;
+use super::arguments::TRY;
+use super::connect_options::Place;
+use super::output::Output;
+use super::request;
+use super::shell::Shell;
+
+/// An endpoint as the route table names it, such as `GET /users/{username}`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Target {
+    pub base: Base,
+    pub method: &'static str,
+    pub path: &'static str,
+}
+
+impl Target {
+    /// The same path in Hearth's own API instead of Openfire's.
+    pub const fn own(mut self) -> Self {
+        self.base = Base::Hearth;
+        self
+    }
+
+    pub fn route(self) -> Option<(&'static Route, &'static Endpoint)> {
+        self.base.routes().find_map(|route| {
+            let mut endpoints = route.endpoints.iter();
+            let found = endpoints.find(|endpoint| endpoint.method.as_str() == self.method);
+            found
+                .filter(|_| route.path == self.path)
+                .map(|endpoint| (route, endpoint))
+        })
+    }
+}
+
+/// A table column: its header, and the field it shows.
+pub type Column = (&'static str, &'static str);
+
+/// The confirmation that a command requires before an irreversible change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Care {
+    None,
+    /// Prompts on a terminal; scripts need no confirmation.
+    AskPerson,
+    /// Prompts on a terminal; scripts must pass `--yes`.
+    Ask,
+    /// Prompts on a terminal; scripts must pass `--confirm` with the name.
+    Confirm,
+}
+
+/// Where the body of a request comes from.
+#[derive(Clone, Copy, Debug)]
+pub enum Form {
+    /// Only the fields that the user sets.
+    New,
+    /// The user's fields on top of this JSON, where the API's defaults are unsuitable.
+    Filled(&'static str),
+    /// The current object with the user's changes, since the API replaces the whole object.
+    Changed(fn(&Shell, &Verb, &ArgMatches) -> Result<Current, Failure>),
+}
+
+/// An object's state before a change.
+#[derive(Debug, Default)]
+pub struct Current {
+    pub value: Value,
+    /// Its entity tag, if the node sends one.
+    pub tag: Option<String>,
+}
+
+type Run = fn(&Shell, &Verb, &ArgMatches) -> Result<(), Failure>;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Verb {
+    /// One word, or two such as `affiliation add`.
+    pub name: &'static str,
+    pub about: &'static str,
+    pub target: Target,
+    /// Other endpoints that this command covers.
+    pub also: &'static [Target],
+    /// Body fields and path parameters that are positional arguments, in order. Path parameters
+    /// come first unless they are listed here.
+    pub named: &'static [&'static str],
+    /// The only fields of the body that are options; empty for all.
+    pub only: &'static [&'static str],
+    /// Whether to prompt for a password if no password file is given.
+    pub prompts: bool,
+    /// The last argument can be repeated, with one request for each.
+    pub many: bool,
+    /// The table columns; empty unless the response is a list.
+    pub columns: &'static [Column],
+    pub care: Care,
+    pub form: Form,
+    /// Additional arguments that do not come from the endpoint.
+    pub more: fn() -> Vec<Arg>,
+    pub run: Run,
+}
+
+macro_rules! with {
+    ($($field:ident: $type:ty),+ $(,)?) => {
+        $(pub const fn $field(mut self, $field: $type) -> Self {
+            self.$field = $field;
+            self
+        })+
+    };
+}
+
+impl Verb {
+    const fn new(name: &'static str, about: &'static str, target: Target) -> Self {
+        Self {
+            name,
+            about,
+            target,
+            also: &[],
+            named: &[],
+            only: &[],
+            prompts: false,
+            many: false,
+            columns: &[],
+            care: Care::None,
+            form: Form::New,
+            more: Vec::new,
+            run: request::run,
+        }
+    }
+
+    with! {
+        also: &'static [Target],
+        named: &'static [&'static str],
+        only: &'static [&'static str],
+        columns: &'static [Column],
+        care: Care,
+        form: Form,
+        more: fn() -> Vec<Arg>,
+        run: Run,
+    }
+
+    /// See [`Verb::prompts`].
+    pub const fn prompting(mut self) -> Self {
+        self.prompts = true;
+        self
+    }
+
+    /// See [`Verb::many`].
+    pub const fn for_each(mut self) -> Self {
+        self.many = true;
+        self
+    }
+}
+
+macro_rules! methods {
+    ($($name:ident $method:literal),+) => {
+        $(
+            /// An endpoint of Openfire's API.
+            pub const fn $name(path: &'static str) -> Target {
+                Target { base: Base::Openfire, method: $method, path }
+            }
+        )+
+    };
+}
+
+methods!(get "GET", post "POST", put "PUT", delete "DELETE");
+
+pub const fn verb(name: &'static str, about: &'static str, target: Target) -> Verb {
+    Verb::new(name, about, target)
+}
+
+/// The commands for one kind of resource.
+#[derive(Debug)]
+pub struct Resource {
+    /// In the singular.
+    pub name: &'static str,
+    pub about: &'static str,
+    pub verbs: &'static [Verb],
+}
+
+impl Resource {
+    /// The clap command, with one subcommand per verb. A two-word verb is nested under its first
+    /// word.
+    pub fn command(&self) -> Command {
+        let mut command = Command::new(self.name)
+            .about(self.about)
+            .subcommand_required(true)
+            .arg_required_else_help(true);
+        for verb in self.verbs {
+            command = match verb.name.split_once(' ') {
+                None => command.subcommand(verb.command()),
+                Some((first, _)) if command.find_subcommand(first).is_some() => {
+                    command.mut_subcommand(first, |group| group.subcommand(verb.command()))
+                }
+                Some((first, _)) => {
+                    let group = Command::new(first).about(format!("Manage the {first}s"));
+                    command.subcommand(group.subcommand_required(true).subcommand(verb.command()))
+                }
+            };
+        }
+        Output::augment_args(Place::augment_args(command))
+    }
+
+    pub fn run(&self, matches: &ArgMatches) -> Result<(), Failure> {
+        let (mut name, mut below) = (String::new(), matches);
+        while let Some((word, more)) = below.subcommand() {
+            name = format!("{name} {word}");
+            below = more;
+        }
+        let verb = self
+            .verbs
+            .iter()
+            .find(|verb| verb.name == name.trim_start());
+        let verb = verb.ok_or("there is no such command")?;
+        let is_try = matches!(below.try_get_one::<bool>(TRY), Ok(Some(true)));
+        let shell = Shell {
+            client: Place::from_arg_matches(below)?.client()?.trying(is_try),
+            output: Output::from_arg_matches(below)?,
+        };
+        (verb.run)(&shell, verb, below)
+    }
+}

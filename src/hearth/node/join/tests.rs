@@ -1,0 +1,349 @@
+//! Several nodes in one process, over real connections.
+#![allow(clippy::unwrap_used)]
+
+use std::net::{SocketAddr, TcpListener as Taken, TcpStream};
+use std::ops::Deref;
+use std::path::Path;
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::Duration;
+
+use ::bytes::Bytes;
+use hearth_base::clock::Timestamp;
+use hearth_base::config;
+use hearth_base::formats;
+use hearth_base::jid::Domain;
+use hearth_cluster::raft_group::RaftMember;
+use hearth_cluster::{Proposer, Reads, RelayError};
+use hearth_state::properties::Command as Property;
+use hearth_state::{Authority, Command, Proposal, RequestId};
+use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+
+use super::*;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// A free port below the ephemeral range, so that it stays free while its node is stopped.
+fn free() -> SocketAddr {
+    static NEXT: AtomicU16 = AtomicU16::new(0);
+    let first = u16::try_from(std::process::id() % 1000).unwrap() * 10 + 20_000;
+    loop {
+        let address =
+            SocketAddr::from(([127, 0, 0, 1], first + NEXT.fetch_add(1, Ordering::Relaxed)));
+        if Taken::bind(address).is_ok() {
+            return address;
+        }
+    }
+}
+
+fn config(dir: &Path, listen: SocketAddr, seeds: &[SocketAddr], format: u8) -> Config {
+    let seeds = seeds.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let cluster = config::Cluster {
+        listen: Some(listen),
+        bootstrap_expect: seeds.len(),
+        seeds,
+        format,
+        // Long timeouts, so that a node keeps serving on an overloaded machine.
+        fence_after_ms: 20_000,
+        down_after_ms: 40_000,
+        ..config::Cluster::default()
+    };
+    Config {
+        data_dir: dir.to_owned(),
+        cluster,
+        ..Config::default()
+    }
+}
+
+/// A node on its own runtime, which stops with it. On a shared runtime its connections would
+/// outlive it.
+struct Running {
+    opened: Option<Opened>,
+    runtime: Option<Runtime>,
+}
+
+impl Running {
+    async fn start(config: Config) -> Self {
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .unwrap();
+        let listen = config.cluster.listen.unwrap();
+        let opening = runtime.spawn(async move {
+            open(
+                &config,
+                &given(),
+                listen,
+                Arc::new(Actors::start().unwrap()),
+            )
+            .await
+        });
+        let opened = timeout(PATIENCE, opening).await.unwrap().unwrap().unwrap();
+        Self {
+            opened: Some(opened),
+            runtime: Some(runtime),
+        }
+    }
+
+    async fn stop(mut self) {
+        let opened = self.opened.take().unwrap();
+        opened.cluster.leave().await;
+        opened.raft.close().await.unwrap();
+    }
+}
+
+impl Deref for Running {
+    type Target = Opened;
+
+    fn deref(&self) -> &Opened {
+        self.opened.as_ref().unwrap()
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.opened = None;
+        self.runtime.take().unwrap().shutdown_background();
+    }
+}
+
+/// Starts one node per entry of `formats`, which is the newest format that the node supports.
+async fn start(formats: &[u8]) -> Vec<(Running, TempDir)> {
+    let seeds: Vec<SocketAddr> = formats.iter().map(|_| free()).collect();
+    let dirs: Vec<TempDir> = formats
+        .iter()
+        .map(|_| tempfile::tempdir().unwrap())
+        .collect();
+    let configs = dirs
+        .iter()
+        .zip(&seeds)
+        .zip(formats)
+        .map(|((dir, at), format)| config(dir.path(), *at, &seeds, *format));
+    let running = futures_util::future::join_all(configs.map(Running::start)).await;
+    let nodes: Vec<(Running, TempDir)> = running.into_iter().zip(dirs).collect();
+    for (node, _) in &nodes {
+        until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
+    }
+    nodes
+}
+
+/// Checks the node's own view: the leader may have acted on a node's request before that node gets
+/// the response.
+fn serves(node: &Opened) -> bool {
+    node.cluster.is_up() && node.cluster.group().lease().is_valid()
+}
+
+fn given() -> Given {
+    Given {
+        cluster_secret: Some(Secret::new("the secret of a test".to_owned())),
+        ..Given::default()
+    }
+}
+
+async fn until(mut condition: impl FnMut() -> bool) {
+    let met = async {
+        while !condition() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    timeout(PATIENCE, met).await.unwrap();
+}
+
+fn set(value: &str) -> Proposal {
+    let command = Command::Properties(Property::Set {
+        key: "key".into(),
+        value: value.into(),
+    });
+    Proposal {
+        id: Some(RequestId(random_uuid().unwrap())),
+        fingerprint: None,
+        at: Timestamp::now(),
+        domain: Domain::localhost(),
+        audit: None,
+        command,
+        precondition: None,
+        authority: Authority::Full,
+        quotas: Default::default(),
+    }
+}
+
+/// The peer that probes it may have lost its own data and be the designated founder.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_starting_node_does_not_look_like_a_new_one() {
+    let (first, listen, dir) = (free(), free(), tempfile::tempdir().unwrap());
+    let before = Running::start(config(dir.path(), listen, &[listen], 0)).await;
+    until(|| serves(&before)).await;
+    let cluster = before.raft.identity().cluster_id;
+    before.stop().await;
+    // A seed that accepts connections but never responds, which slows down the starting node.
+    let mute = Taken::bind("127.0.0.1:0").unwrap();
+    let config = config(
+        dir.path(),
+        listen,
+        &[first, listen, mute.local_addr().unwrap()],
+        0,
+    );
+    let (uuid, seeds) = (random_uuid().unwrap(), config.cluster.sorted_seeds());
+    let wiped = JoiningNode {
+        uuid,
+        advertise: first.to_string(),
+        seeds,
+        expect: 2,
+        format: formats::NEWEST,
+    };
+    assert_eq!(wiped.seeds[0], wiped.advertise);
+    let dialer = Dialer::new(
+        &Credentials::derive(&given().cluster_secret.unwrap()).unwrap(),
+        None,
+    )
+    .unwrap();
+    let forming = async {
+        until(|| TcpStream::connect(listen).is_ok()).await;
+        timeout(PATIENCE, wiped.form(&dialer))
+            .await
+            .unwrap()
+            .unwrap()
+    };
+    let (again, formed) = tokio::join!(Running::start(config), forming);
+    assert!(
+        matches!(formed, Formed::Joined { cluster: joined, .. } if joined == cluster),
+        "{formed:?}"
+    );
+    again.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn any_node_takes_proposals_and_reads_what_was_acknowledged() {
+    let nodes = start(&[0, 0, 0]).await;
+    for (writer, _) in &nodes {
+        let proposer = Proposer::new(writer.cluster.group().clone(), writer.views.clone());
+        let value = writer.raft.identity().uuid.to_string();
+        proposer.propose(set(&value)).await.unwrap().unwrap();
+        for (reader, _) in &nodes {
+            let reads = Reads::new(reader.cluster.group().clone(), reader.views.clone());
+            assert_eq!(
+                reads.linearizable().await.unwrap().properties.value("key"),
+                Some(value.as_str())
+            );
+        }
+    }
+}
+
+/// The stored addresses cannot be updated without a leader, and no leader can be elected among
+/// nodes that cannot reach each other.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_that_have_all_moved_find_each_other_by_the_seeds() {
+    let (running, dirs): (Vec<Running>, Vec<TempDir>) = start(&[0, 0, 0]).await.into_iter().unzip();
+    until(|| {
+        running[0]
+            .cluster
+            .group()
+            .members()
+            .iter()
+            .all(|member| member.voter)
+    })
+    .await;
+    futures_util::future::join_all(running.into_iter().map(Running::stop)).await;
+    let seeds: Vec<SocketAddr> = dirs.iter().map(|_| free()).collect();
+    let moved = dirs
+        .iter()
+        .zip(&seeds)
+        .map(|(dir, at)| Running::start(config(dir.path(), *at, &seeds, 0)));
+    let nodes = futures_util::future::join_all(moved).await;
+    for node in &nodes {
+        until(|| serves(node) && node.views.load().nodes.len() == nodes.len()).await;
+        Proposer::new(node.cluster.group().clone(), node.views.clone())
+            .propose(set("moved"))
+            .await
+            .unwrap()
+            .unwrap();
+        let is_listed = |seed: &SocketAddr| {
+            node.cluster
+                .group()
+                .members()
+                .iter()
+                .any(|member| member.address.as_ref().unwrap().at == seed.to_string())
+        };
+        until(|| seeds.iter().all(is_listed)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn relayed_messages_arrive_in_order_and_after_the_state_of_their_sender() {
+    let mut nodes = start(&[0, 0, 0]).await;
+    let (from, to): (&Opened, &Opened) = (&nodes[0].0, &nodes[1].0);
+    let (sender, receiver) = (from.raft.identity().uuid, to.raft.identity().uuid);
+    let proposer = Proposer::new(from.cluster.group().clone(), from.views.clone());
+    for round in 0..20_u8 {
+        let value = round.to_string();
+        proposer.propose(set(&value)).await.unwrap().unwrap();
+        let parcels = [0, 1, 2].map(|place| Bytes::from(vec![round, place]));
+        for parcel in &parcels {
+            from.cluster.send(receiver, parcel.clone()).unwrap();
+        }
+        let mut received = Vec::new();
+        while received.len() < parcels.len() {
+            let delivery = timeout(PATIENCE, to.cluster.receive())
+                .await
+                .unwrap()
+                .unwrap();
+            assert_eq!(delivery.from, sender);
+            received.extend(delivery.contents);
+        }
+        assert_eq!(received, parcels);
+        assert_eq!(
+            to.views.load().properties.value("key"),
+            Some(value.as_str())
+        );
+    }
+    let much = Bytes::from(vec![0; 5 << 20]);
+    assert_eq!(from.cluster.send(receiver, much), Err(RelayError::Full));
+    nodes.remove(1).0.stop().await;
+    let from = &nodes[0].0;
+    until(|| from.views.load().nodes.get(receiver).is_none()).await;
+    let late = from.cluster.send(receiver, Bytes::new());
+    assert_eq!(late, Err(RelayError::Gone));
+}
+
+/// The cluster writes the newest format that all members can read, and no newer one.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cluster_of_mixed_versions_writes_what_all_of_them_read() {
+    // The first node founds the cluster, and must not reject the older one.
+    let mut nodes = start(&[0, 1, 0]).await;
+    until(|| {
+        nodes[0]
+            .0
+            .cluster
+            .group()
+            .members()
+            .iter()
+            .all(|member| member.voter)
+    })
+    .await;
+    let write = async |node: &Opened, value: &str| {
+        let proposer = Proposer::new(node.cluster.group().clone(), node.views.clone());
+        proposer.propose(set(value)).await.unwrap().unwrap();
+    };
+    for (node, _) in &nodes {
+        write(node, "old").await;
+        assert_eq!(node.views.load().nodes.format(), 1);
+    }
+    let (old, dir) = nodes.remove(1);
+    let listen = old
+        .cluster
+        .group()
+        .address_of(old.raft.identity().node_id)
+        .unwrap()
+        .at
+        .parse()
+        .unwrap();
+    old.stop().await;
+    let again = Running::start(config(dir.path(), listen, &[listen], 0)).await;
+    nodes.push((again, dir));
+    for (node, _) in &nodes {
+        until(|| serves(node) && node.views.load().nodes.format() == formats::NEWEST).await;
+        write(node, "new").await;
+    }
+}

@@ -1,0 +1,380 @@
+//! Node lifecycle: starts the components in order, and stops them in reverse.
+
+mod bootstrap;
+mod join;
+mod restore_access;
+
+use std::net::TcpListener;
+use std::os::unix::net::UnixListener;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+pub use bootstrap::Given;
+use bootstrap::domain;
+use hearth_actors::{Actors, FatalError, Views};
+use hearth_base::config::Config;
+use hearth_base::secrets::Secret;
+use hearth_base::system;
+use hearth_cluster::{Cluster, Gauges, LocalNode, OpenraftGroup, Proposer, Reads};
+use hearth_console::{Console, Door};
+use hearth_http::HttpService;
+use hearth_raft::OpenError;
+use hearth_rest::routes::Base;
+use hearth_rest::server::Server;
+use hearth_rest::server::startup::StartupServer;
+use hearth_service::cluster::health::Readiness;
+use hearth_service::{Dependencies, Hasher, Service, ServiceError, archive};
+use hearth_xmpp::{CertificateError, ListenError, Listeners, Xmpp, XmppError};
+use tokio::task::JoinHandle;
+use tokio::time::sleep;
+
+/// How often a waiting node logs what it is waiting for.
+const TELLING: Duration = Duration::from_secs(10);
+
+/// The name of the CLI's Unix socket in the data directory.
+pub const SOCKET: &str = "hearth.sock";
+
+/// Why a node cannot start. Each error is one line for the operator.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error("{0}")]
+    Port(std::io::Error),
+    #[error(transparent)]
+    XmppPort(#[from] ListenError),
+    #[error(transparent)]
+    Certificate(#[from] CertificateError),
+    #[error(transparent)]
+    Xmpp(#[from] XmppError),
+    #[error("cannot start: {0}")]
+    Thread(#[from] std::io::Error),
+    #[error(transparent)]
+    Actors(#[from] FatalError),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+    #[error("the data directory belongs to the domain {stored}, not to {asked}")]
+    Domain { stored: String, asked: String },
+    #[error("{0}")]
+    Secret(String),
+    #[error("this node cannot join a cluster: {0}")]
+    Join(String),
+    #[error("cannot restore access to the API: {0}")]
+    Access(ServiceError),
+    #[error("cannot initialize the data directory: {0}")]
+    First(String),
+}
+
+impl From<ServiceError> for StartError {
+    fn from(fault: ServiceError) -> Self {
+        Self::First(fault.to_string())
+    }
+}
+
+pub struct Node {
+    raft: hearth_raft::Node,
+    hearth: Arc<Service>,
+    server: Server,
+    console: Option<Arc<Console>>,
+    /// The console's server, if it has a dedicated port.
+    console_server: Option<hearth_http::Server>,
+    /// Serves RPCs from other nodes; `None` for a standalone node.
+    listener: Option<AbortOnDrop>,
+    xmpp: Option<Xmpp>,
+}
+
+struct AbortOnDrop(JoinHandle<()>);
+
+impl Drop for AbortOnDrop {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+/// A node whose store is open, but which does not serve requests yet.
+struct Opened {
+    raft: hearth_raft::Node,
+    cluster: Cluster,
+    actors: Weak<Actors>,
+    views: Views,
+    listener: Option<AbortOnDrop>,
+}
+
+/// The ports for clients, bound before anything else starts.
+struct Ports {
+    rest: TcpListener,
+    waiting: StartupServer,
+    xmpp: Listeners,
+}
+
+impl Node {
+    /// `options` holds the secrets for the first start. Must be called on a multi-threaded Tokio
+    /// runtime.
+    pub async fn start(config: Config, given: Given) -> Result<Self, StartError> {
+        // Check now rather than when XMPP starts: before that, a new node may wait long for others.
+        hearth_xmpp::check_certificate(&config)?;
+        let rest = system::listen(config.rest.listen).map_err(StartError::Port)?;
+        let ports = Ports {
+            waiting: StartupServer::start(rest.try_clone()?)?,
+            rest,
+            xmpp: Listeners::bind(&config)?,
+        };
+        let actors = Arc::new(Actors::start()?);
+        tracing::info!(data_dir = %config.data_dir.display(), "opening the data directory");
+        let opened = match config.cluster.listen {
+            Some(listen) => join::open(&config, &given, listen, actors).await?,
+            None => alone(&config, actors).await?,
+        };
+        let raft = opened.raft.clone();
+        match Self::serve(config, given, ports, opened).await {
+            Ok(node) => Ok(node),
+            Err(error) => {
+                let _ = raft.close().await; // the first error is the one to report
+                Err(error)
+            }
+        }
+    }
+
+    async fn serve(
+        config: Config,
+        given: Given,
+        ports: Ports,
+        opened: Opened,
+    ) -> Result<Self, StartError> {
+        let Opened {
+            raft,
+            cluster,
+            actors,
+            views,
+            listener: members_listener,
+        } = opened;
+        let founds = raft.identity().node_id == hearth_raft::FOUNDER;
+        let members = cluster.group().clone();
+        if !founds {
+            filled(&raft, &cluster, &views, config.cluster.advertised()).await?;
+        }
+        let domain = domain::resolve(config.domain.as_ref(), &views.load())?;
+        let parts = Dependencies {
+            proposer: Proposer::new(members.clone(), views.clone()),
+            reads: Reads::new(members, views),
+            cluster: cluster.clone(),
+            gauges: Gauges::start(raft.clone()),
+            ledgers: raft.ledgers(),
+            archive_index: raft.archive_index().clone(),
+            backups: raft.backups(),
+            hasher: Hasher::new(tokio::runtime::Handle::current(), &config.hashing),
+            domain,
+            host: host_name(),
+            node: raft.identity().uuid,
+            config: Arc::new(config),
+        };
+        let access = given.restore_access.then(|| {
+            given
+                .api_secret
+                .as_ref()
+                .map(|secret| Secret::new(secret.expose()))
+        });
+        if founds && !domain::is_initialized(&parts.reads.local()) {
+            cluster.group().lease().acquired().await;
+            bootstrap::fill(&parts, given).await?;
+        }
+        if parts.config.cluster.listen.is_none() {
+            cluster
+                .announce_alone()
+                .await
+                .map_err(|error| StartError::First(format!("{error:?}")))?;
+        }
+        let hearth = Arc::new(Service::new(parts)?);
+        hearth_service::properties::warn_about_invalid_values(&hearth.local());
+        domain::start_repair(&hearth);
+        if let Some(secret) = access {
+            restore_access::restore(&raft, &hearth, secret.as_ref()).await?;
+        }
+        let updates = match actors.upgrade() {
+            Some(actors) => actors.subscribe().await.1,
+            None => return Err(StartError::First("the state is gone".into())),
+        };
+        watch(&hearth, raft.clone(), actors);
+        start_workers(&hearth);
+        let xmpp = if hearth.config().xmpp.enabled {
+            Some(Xmpp::start(&hearth, ports.xmpp, updates)?)
+        } else {
+            None
+        };
+        ports.waiting.stop().await;
+        let console = hearth.config().console.enabled;
+        let console = console.then(|| Console::start(&hearth));
+        let console_server = console.as_ref().map(Console::listen).transpose()?.flatten();
+        let door = console.clone().filter(|_| console_server.is_none());
+        let door = door.map(|console| Arc::new(Door(console)) as Arc<dyn HttpService>);
+        let over_http = xmpp.as_ref().map(Xmpp::over_http);
+        let others = over_http.into_iter().chain(door).collect();
+        let socket = socket(&hearth.config().data_dir);
+        let server = Server::start(&hearth, ports.rest, socket, others)?;
+        hearth.started();
+        let (rest, base) = (server.address(), Base::Openfire.path());
+        tracing::info!(domain = %hearth.domain(), "serving http://{rest}{base}");
+        Ok(Self {
+            raft,
+            hearth,
+            server,
+            console,
+            console_server,
+            xmpp,
+            listener: members_listener,
+        })
+    }
+
+    /// Whether the node passes the readiness probe.
+    pub async fn is_ready(&self) -> bool {
+        for what in Readiness::ALL {
+            if !self.hearth.is_ready(what).await {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Whether the watchdog has found a stalled component.
+    pub fn is_stuck(&self) -> bool {
+        self.hearth.deadlocked().is_some()
+    }
+
+    /// Waits until the node has to stop, and returns the reason.
+    pub async fn stopped(&self) -> String {
+        tokio::select! {
+            why = self.raft.stopped() => why,
+            why = self.hearth.parts.cluster.stopped() => why,
+        }
+    }
+
+    /// Transfers leadership, finishes the requests in progress, records the shutdown in the Raft
+    /// log, and releases the data directory.
+    ///
+    /// # Errors
+    /// An I/O error occurred.
+    pub async fn stop(self) -> std::io::Result<()> {
+        self.hearth.parts.cluster.set_draining(true).await;
+        if let Some(xmpp) = self.xmpp {
+            xmpp.stop().await;
+        }
+        self.hearth.feed.stop();
+        if let Some(console) = &self.console {
+            console.stop();
+        }
+        if let Some(server) = self.console_server {
+            server.stop().await;
+        }
+        self.server.stop().await;
+        let _ = std::fs::remove_file(self.hearth.config().data_dir.join(SOCKET)); // otherwise the next start removes it
+        self.hearth.parts.cluster.leave().await;
+        let closed = self.raft.close().await;
+        drop(self.listener);
+        closed
+    }
+}
+
+/// Starts the background tasks of the service. They end when the Raft node is closed.
+fn start_workers(service: &Arc<Service>) {
+    service.start_health_checks();
+    service.parts.cluster.start_state_comparison();
+    service.start_key_usage();
+    archive::start_retention(service);
+    hearth_service::jobs::start_runner(service);
+    hearth_service::users::deletion::start_worker(service);
+    hearth_service::files::start_workers(service);
+    hearth_service::rooms::start_expiry(service);
+    hearth_service::pubsub::start_migration(service);
+    hearth_service::pubsub::vcard4::start_migration(service);
+    hearth_service::ldap::start_sync(service);
+    hearth_rest::handlers::webhooks::start_delivery(service);
+}
+
+/// Binds the CLI's Unix socket. The node also runs without it.
+fn socket(data_dir: &Path) -> Option<UnixListener> {
+    let path = data_dir.join(SOCKET);
+    let listener = hearth_http::local::listen(&path);
+    if let Err(error) = &listener {
+        tracing::warn!(%error, "cannot listen on {}; `hearth` needs --url here", path.display());
+    }
+    listener.ok()
+}
+
+/// Opens a standalone node.
+async fn alone(config: &Config, actors: Arc<Actors>) -> Result<Opened, StartError> {
+    let (views, marks, watched) = (actors.views(), actors.marks(), Arc::downgrade(&actors));
+    let raft = hearth_raft::open(
+        &config.data_dir,
+        &config.store,
+        actors,
+        hearth_raft::StartMode::Standalone,
+    )
+    .await?;
+    if !raft.is_only_voter() {
+        let _ = raft.close().await; // the error below is the one to report
+        return Err(StartError::Join("its data directory belongs to a node of a cluster; start it with its --cluster-… options".to_owned()));
+    }
+    let own = LocalNode::new(&raft, host_name(), None, &config.cluster, &config.data_dir);
+    let cluster = Cluster::new(
+        OpenraftGroup::alone(raft.clone()),
+        views.clone(),
+        marks,
+        own,
+    );
+    Ok(Opened {
+        raft,
+        cluster,
+        actors: watched,
+        views,
+        listener: None,
+    })
+}
+
+/// Waits until this node has replicated the bootstrap entries of the cluster's first node.
+async fn filled(
+    raft: &hearth_raft::Node,
+    cluster: &Cluster,
+    views: &Views,
+    advertised: Option<String>,
+) -> Result<(), StartError> {
+    let (mut applied, advertised) = (0, advertised.unwrap_or_default());
+    while !domain::is_initialized(&views.load()) {
+        tokio::select! {
+            why = raft.stopped() => return Err(StartError::First(why)),
+            why = cluster.stopped() => return Err(StartError::Join(why)),
+            () = raft.progress().wait(applied + 1) => applied = raft.progress().applied(),
+            () = sleep(TELLING) => tracing::info!(applied, advertised, "waiting for the log; the leader has to reach this node where it is advertised"),
+        }
+    }
+    Ok(())
+}
+
+/// Registers watchdog checks for Raft and the actors. Both run on this runtime, so they cover it
+/// too.
+fn watch(hearth: &Service, node: hearth_raft::Node, actors: Weak<Actors>) {
+    let runtime = tokio::runtime::Handle::current();
+    hearth.health.watchdog.watch("the log", &runtime, move || {
+        let raft = node.raft().clone();
+        async move { raft.with_raft_state(|_| ()).await.is_ok() }
+    });
+    hearth
+        .health
+        .watchdog
+        .watch("the state", &runtime, move || {
+            let actors = actors.upgrade();
+            async move {
+                match actors {
+                    Some(actors) => actors.check().await.is_ok(),
+                    None => false,
+                }
+            }
+        });
+}
+
+fn host_name() -> String {
+    let read = std::fs::read_to_string("/proc/sys/kernel/hostname").ok();
+    let name = read
+        .as_deref()
+        .map(str::trim)
+        .filter(|name| !name.is_empty());
+    name.unwrap_or("localhost").to_owned()
+}

@@ -1,0 +1,64 @@
+//! Restores API access for `hearth serve --restore-access`.
+//!
+//! This is needed because the properties that lock the API can only be changed through the API.
+
+use std::net::Ipv4Addr;
+
+use hearth_base::secrets::Secret;
+use hearth_service::properties::{API_ALLOWED_IPS, API_AUTH, API_ENABLED, API_SECRET};
+use hearth_service::{Caller, Service, ServiceError};
+use tokio::time::sleep;
+
+use super::{StartError, TELLING};
+
+/// The actor and the channel recorded in the audit log. No account can have this name.
+const OPERATOR: &str = "the operator";
+const VIA: &str = "start with --restore-access";
+
+/// Enables the API, allows every address and every kind of credentials, and sets the API secret if
+/// one is given. Waits for a quorum.
+///
+/// # Errors
+/// The node has to stop, or the secret is invalid.
+pub async fn restore(
+    raft: &hearth_raft::Node,
+    hearth: &Service,
+    secret: Option<&Secret>,
+) -> Result<(), StartError> {
+    loop {
+        tokio::select! {
+            why = raft.stopped() => return Err(StartError::First(why)),
+            why = hearth.parts.cluster.stopped() => return Err(StartError::Join(why)),
+            opened = open(hearth, secret) => match opened {
+                Ok(()) => break,
+                Err(ServiceError::Unavailable(why)) => tracing::info!(%why, "access to the API is not restored yet"),
+                Err(fault) => return Err(StartError::Access(fault)),
+            },
+            () = sleep(TELLING) => tracing::info!("waiting for a quorum to restore access to the API"),
+        }
+    }
+    tracing::warn!(
+        secret = secret.is_some(),
+        "access to the API is restored; leave --restore-access out at the next start"
+    );
+    Ok(())
+}
+
+/// The address restriction is lifted last, so that an old secret which others may know is replaced
+/// first.
+async fn open(hearth: &Service, secret: Option<&Secret>) -> Result<(), ServiceError> {
+    let caller = Caller::new(OPERATOR, Ipv4Addr::LOCALHOST.into(), VIA);
+    hearth.parts.cluster.group().lease().acquired().await;
+    if let Some(secret) = secret {
+        hearth
+            .set_property(&caller, API_SECRET.key, secret.expose().to_owned())
+            .await?;
+    }
+    hearth
+        .set_property(&caller, API_ENABLED.key, "true".to_owned())
+        .await?;
+    hearth.delete_property(&caller, API_AUTH.key, true).await?;
+    hearth
+        .delete_property(&caller, API_ALLOWED_IPS.key, true)
+        .await
+}

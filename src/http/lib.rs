@@ -1,0 +1,34 @@
+//! The HTTP server: one port or Unix socket shared by several services.
+//!
+//! Each service handles its own paths and knows nothing of the others, so the REST API, the metrics
+//! and other protocols over HTTP can share one address.
+
+mod body;
+mod connections;
+pub mod local;
+pub mod reading;
+mod refusal;
+mod server;
+mod stream;
+mod target;
+#[cfg(test)]
+mod tests;
+pub mod trust;
+
+use actix_web::web::Payload;
+use actix_web::{HttpRequest, HttpResponse};
+pub use connections::Connections;
+use futures_util::future::LocalBoxFuture;
+pub use local::LocalUser;
+pub use server::{Encryption, Listener, Server, Settings};
+
+/// A service that handles some paths of a [`Server`].
+///
+/// To upgrade the connection, as WebSocket does, it responds with 101 and a streaming body, and
+/// keeps reading the payload.
+pub trait HttpService: Send + Sync {
+    /// Whether the service handles this path. The first one that does gets the request.
+    fn serves(&self, path: &str) -> bool;
+
+    fn answer(&self, request: HttpRequest, payload: Payload) -> LocalBoxFuture<'_, HttpResponse>;
+}

@@ -1,0 +1,72 @@
+//! Emits account data in import order: PubSub nodes with their items by time, then documents. In
+//! this order a vCard photo does not replace an avatar that the user has published.
+
+use hearth_service::import::line::{Item, Line, Node};
+
+use super::problem::Result;
+use super::spool::Spool;
+
+/// The maximum number of items in one line, and their maximum size in bytes.
+const ITEMS: usize = 100;
+const BYTES: usize = 256 << 10;
+
+/// Potentially large documents, spooled in their original order.
+pub type Documents = Spool<(), Line>;
+
+/// Passes the documents to `take`.
+pub fn give(documents: Documents, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+    documents.sorted()?.try_for_each(|document| take(document?))
+}
+
+pub struct Belongings {
+    /// The nodes, without their items.
+    nodes: Vec<Node>,
+    /// Sorted by node number, then by time.
+    items: Spool<(u64, i64), (u64, Item)>,
+    documents: Documents,
+}
+
+impl Belongings {
+    pub fn new(nodes: Vec<Node>) -> Self {
+        Self {
+            nodes,
+            items: Spool::new(),
+            documents: Spool::new(),
+        }
+    }
+
+    /// Adds an item to the node with this number.
+    pub fn item(&mut self, node: u64, item: &Item) -> Result<()> {
+        let at = item.at.map_or(0, |at| at.0);
+        // The spool serializes an owned value.
+        Ok(self.items.push((node, at), &(node, item.clone()))?)
+    }
+
+    pub fn document(&mut self, document: &Line) -> Result<()> {
+        Ok(self.documents.push((), document)?)
+    }
+
+    /// Passes all nodes and documents to `take`.
+    pub fn give(self, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+        let mut items = self.items.sorted()?.peekable();
+        for (number, node) in (0..).zip(self.nodes) {
+            let (mut line, mut size) = (node.clone(), 0);
+            let is_own = |next: &std::io::Result<(u64, Item)>| match next {
+                Ok((of, _)) => *of == number,
+                Err(_) => true,
+            };
+            while let Some(next) = items.next_if(is_own) {
+                let (_, item) = next?;
+                size += item.payload.len();
+                if line.items.len() >= ITEMS || (size > BYTES && !line.items.is_empty()) {
+                    let full = std::mem::replace(&mut line, node.clone());
+                    take(Line::Node(Box::new(full)))?;
+                    size = item.payload.len();
+                }
+                line.items.push(item);
+            }
+            take(Line::Node(Box::new(line)))?;
+        }
+        give(self.documents, take)
+    }
+}

@@ -1,0 +1,243 @@
+//! Parses CSV user lists, as exported by spreadsheets and HR systems.
+//!
+//! The encoding, the separator, and the order and names of the columns vary, so they are detected
+//! and reported to the caller. A row that cannot be read unambiguously is an error.
+
+mod columns;
+mod passwords;
+mod preview;
+mod quotes;
+mod row;
+#[cfg(test)]
+mod tests;
+mod text;
+
+use std::cmp::Reverse;
+
+use columns::{Column, Columns};
+use csv::{ReaderBuilder, StringRecord, Terminator};
+use encoding_rs::Encoding;
+use hearth_base::secrets::Secret;
+use hearth_service::csv_import::Person;
+pub use passwords::MadeUp;
+pub use preview::SampleRow;
+use row::{Findings, clean};
+pub use text::{SNIFF_BYTES, detect_utf16, encoding_for_label, to_utf8};
+
+/// The cell separators that are detected.
+const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+/// How many lines are searched for the header. Some files begin with a title.
+const HEAD: usize = 20;
+/// The maximum number of users in one file.
+const PEOPLE_MAX: usize = 1_000_000;
+
+/// Why a file cannot be read as a user list. Each message says how to fix it.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unreadable {
+    #[error(
+        "no column has user names or mail addresses: the first line has to name the columns, such as username, name, email, groups"
+    )]
+    NoColumns,
+    #[error(
+        "line {0} is not UTF-8, and the encoding cannot be detected (or the file mixes encodings): save the file as UTF-8, or name its encoding (--encoding, encoding= in the API, or Encoding in the console)"
+    )]
+    UnknownEncoding(u64),
+    #[error(
+        "line {0} is not valid {1}: name the file's encoding (--encoding, encoding= in the API, or Encoding in the console)"
+    )]
+    InvalidText(u64, &'static str),
+    #[error("the file is UTF-8, but was declared as {0}: leave out the encoding or charset")]
+    DeclaredLegacy(&'static str),
+    #[error("this is a workbook or an archive, not CSV: save the sheet as \"CSV UTF-8\"")]
+    Workbook,
+    #[error(
+        "line {0}: a quote is not closed in this line, so the following rows would become part of one cell"
+    )]
+    OpenQuote(u64),
+    #[error("line {0} is another header with different columns: put each table in its own file")]
+    SecondHeader(u64),
+    #[error("line {0}: the column {1:?} must be true or false")]
+    NotBoolean(u64, String),
+    #[error(
+        "line {0} has more cells than there are columns: a cell with a separator in it must be in quotes"
+    )]
+    TooLong(u64),
+    #[error("the list has more than {PEOPLE_MAX} users")]
+    TooMany,
+    #[error("{0}")]
+    Broken(String),
+}
+
+/// A parsed user list, with the format that was detected.
+#[derive(Clone, Debug)]
+pub struct Staff {
+    pub people: Vec<Person>,
+    pub encoding: &'static str,
+    pub separator: char,
+    /// The headers of the columns that are used.
+    pub columns: Vec<String>,
+    pub ignored: Vec<String>,
+    /// Guesses, and values that were not taken literally.
+    pub warnings: Vec<String>,
+    mapping: Vec<String>,
+    header_line: u64,
+}
+
+impl Staff {
+    /// # Errors
+    /// The file cannot be decoded, has no header, or has an ambiguous row.
+    pub fn read(bytes: &[u8], encoding: Option<&'static Encoding>) -> Result<Self, Unreadable> {
+        let decoded = text::decode(bytes, encoding)?;
+        let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
+        let (separator, header, columns) = layout(&text).ok_or(Unreadable::NoColumns)?;
+        if let Some(line) = quotes::find_unclosed(&text, separator) {
+            return Err(Unreadable::OpenQuote(line));
+        }
+        let (mut people, mut header_line) = (Vec::new(), None);
+        let (mut numbers, mut findings) = (Numbers::new(&text), Findings::default());
+        for record in records(&text, separator) {
+            let record = record.map_err(|error| Unreadable::Broken(error.to_string()))?;
+            let line = numbers.of(&record);
+            // Reports repeat the header on each page.
+            if record == header {
+                header_line.get_or_insert(line);
+                continue;
+            }
+            if is_other_header(&record, &columns) {
+                return Err(Unreadable::SecondHeader(line));
+            }
+            let is_blank = |cell: &str| clean(cell).is_empty();
+            // Lines above the header are a title.
+            if header_line.is_none() || record.iter().all(is_blank) {
+                continue;
+            }
+            if quotes::spans_rows(&record, separator.into(), columns.count) {
+                return Err(Unreadable::OpenQuote(line));
+            }
+            if !record.iter().skip(columns.count).all(is_blank) {
+                return Err(Unreadable::TooLong(line));
+            }
+            if people.len() == PEOPLE_MAX {
+                return Err(Unreadable::TooMany);
+            }
+            people.push(row::person(&columns, &record, line, &mut findings)?);
+        }
+        let encoding = decoded.encoding.name();
+        let guessed = decoded.is_guess.then(|| {
+            format!("the encoding {encoding} is a guess: if the sample rows look wrong, name the right one (--encoding, encoding= in the API, or Encoding in the console)")
+        });
+        let derived = !columns.has(Column::Username) || columns.has_principal_names();
+        let derived = derived
+            .then(|| "usernames are derived from the part of each address before the @".to_owned());
+        let warnings = guessed
+            .into_iter()
+            .chain(derived)
+            .chain(findings.warnings());
+        Ok(Self {
+            people,
+            encoding,
+            separator: separator.into(),
+            columns: columns.names().map(str::to_owned).collect(),
+            warnings: warnings.collect(),
+            mapping: columns.mapping(),
+            header_line: header_line.unwrap_or_default(),
+            ignored: columns.ignored,
+        })
+    }
+
+    /// Writes the users in canonical form for a request body, keeping their line numbers. The byte
+    /// order mark overrides an `encoding` parameter that described the original file.
+    pub fn write(people: &[Person]) -> Vec<u8> {
+        let header = "\u{feff}username,name,email,password,status,username derived from,groups\n";
+        let (mut out, mut line) = (header.to_owned(), 2);
+        for person in people {
+            while line < person.line {
+                out.push('\n');
+                line += 1;
+            }
+            let groups = person.groups.as_deref().map(row::join_groups);
+            let cells = [
+                Some(person.username.as_str()),
+                person.name.as_deref(),
+                person.email.as_deref(),
+                person.password.as_ref().map(Secret::expose),
+                Some(if person.is_inactive {
+                    "inactive"
+                } else {
+                    "active"
+                }),
+                person.derived_from.as_deref(),
+                groups.as_deref(),
+            ];
+            let row = cells.map(|cell| quoted(cell.unwrap_or_default())).join(",") + "\n";
+            line += row.matches('\n').count() as u64;
+            out.push_str(&row);
+        }
+        out.into_bytes()
+    }
+}
+
+fn quoted(cell: &str) -> String {
+    format!("\"{}\"", cell.replace('"', "\"\""))
+}
+
+/// Whether a record is the header of another table, whose rows would be misread.
+fn is_other_header(record: &StringRecord, columns: &Columns) -> bool {
+    let key = columns.get(record, Column::Username);
+    let key = key.or_else(|| columns.get(record, Column::Email));
+    let is_header = |other: Columns| other.len() > 1 && other.len() > other.ignored.len();
+    key.is_some_and(columns::is_header) && Columns::of(record).is_some_and(is_header)
+}
+
+/// Tracks line numbers. The CSV parser skips empty lines, and counts them as the start of the next
+/// record.
+struct Numbers<'t> {
+    text: &'t str,
+    at: usize,
+    line: u64,
+}
+
+impl<'t> Numbers<'t> {
+    fn new(text: &'t str) -> Self {
+        let (at, line) = (0, 1);
+        Self { text, at, line }
+    }
+
+    fn of(&mut self, record: &StringRecord) -> u64 {
+        let begin = record.position().map_or(0, csv::Position::byte);
+        let begin = usize::try_from(begin).unwrap_or(self.at);
+        let rest = self.text.get(begin..).unwrap_or_default();
+        let begin = begin + rest.len() - rest.trim_start_matches('\n').len();
+        let between = self.text.get(self.at..begin).unwrap_or_default();
+        self.line += between.matches('\n').count() as u64;
+        self.at = begin;
+        self.line
+    }
+}
+
+fn records(text: &str, separator: u8) -> impl Iterator<Item = csv::Result<StringRecord>> {
+    let reader = ReaderBuilder::new()
+        .has_headers(false)
+        .flexible(true)
+        .delimiter(separator)
+        .terminator(Terminator::CRLF)
+        .from_reader(text.as_bytes());
+    reader.into_records()
+}
+
+/// Finds the separator and the header: the line with the most known columns. A tie goes to a column
+/// called `username`, then to the earlier line.
+fn layout(text: &str) -> Option<(u8, StringRecord, Columns)> {
+    let best_line = |separator: u8| {
+        let lines = records(text, separator).take(HEAD).filter_map(|line| {
+            let line = line.ok()?;
+            let columns = Columns::of(&line)?;
+            Some((separator, line, columns))
+        });
+        lines.min_by_key(|(.., columns)| {
+            Reverse((columns.len(), columns.username_header_is("username")))
+        })
+    };
+    let found = SEPARATORS.into_iter().rev().filter_map(best_line);
+    found.max_by_key(|(.., columns)| (columns.len(), columns.count))
+}

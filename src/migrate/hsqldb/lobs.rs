@@ -1,0 +1,100 @@
+//! Large objects (LOBs): a row has only the LOB's id, and the content is in blocks of the `.lobs`
+//! file.
+
+use std::collections::HashMap;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::PathBuf;
+
+use super::line::Value;
+use crate::problem::{Problem, Result};
+
+/// The maximum size of a LOB, in bytes.
+const TEXT_MAX: u64 = 256 << 20;
+
+pub struct Lobs {
+    path: PathBuf,
+    /// The block size in bytes.
+    block: u64,
+    /// The extents of each LOB: offset within the LOB, address in the file, and block count.
+    blocks: HashMap<String, Vec<(u64, u64, u64)>>,
+    /// The length of each LOB in UTF-16 code units.
+    lengths: HashMap<String, u64>,
+}
+
+impl Lobs {
+    pub fn new(path: PathBuf) -> Self {
+        Self {
+            path,
+            block: 32 << 10,
+            blocks: HashMap::new(),
+            lengths: HashMap::new(),
+        }
+    }
+
+    pub fn scale(&mut self, kibibytes: u64) {
+        self.block = kibibytes.clamp(1, 1024) << 10;
+    }
+
+    /// Records a row of one of the two system tables that locate LOBs.
+    pub fn note(&mut self, table: &str, values: &[Value]) {
+        let number = |at: usize| match values.get(at) {
+            Some(Value::Number(number)) => number.parse::<u64>().ok(),
+            _ => None,
+        };
+        let name = |number: u64| number.to_string();
+        if table == "lob_ids" {
+            if let (Some(lob), Some(length)) = (number(0), number(1)) {
+                self.lengths.insert(name(lob), length);
+            }
+        } else if let [Some(address), Some(count), Some(offset), Some(lob)] =
+            [number(0), number(1), number(2), number(3)]
+        {
+            let blocks = self.blocks.entry(name(lob)).or_default();
+            blocks.push((offset, address, count));
+        }
+    }
+
+    pub fn text(&self, lob: &str) -> Result<String> {
+        let missing = || {
+            Problem::new(format!(
+                "the large object {lob} of the embedded database is missing"
+            ))
+        };
+        let length = *self.lengths.get(lob).ok_or_else(missing)?;
+        let mut blocks = self.blocks.get(lob).cloned().unwrap_or_default();
+        blocks.sort_unstable();
+        let bytes = length.saturating_mul(2);
+        if bytes > TEXT_MAX {
+            return Err(Problem::new(
+                "the embedded database has a text of more than 256 MiB",
+            ));
+        }
+        let mut text = Vec::new();
+        let file = File::open(&self.path).map_err(|error| self.explained(&error))?;
+        for (_, address, count) in blocks {
+            let left = bytes.saturating_sub(text.len() as u64);
+            let size = count.saturating_mul(self.block).min(left);
+            let from = text.len();
+            text.resize(from + usize::try_from(size).unwrap_or_default(), 0);
+            let place = address.saturating_mul(self.block);
+            let read = file.read_exact_at(&mut text[from..], place);
+            read.map_err(|error| self.explained(&error))?;
+        }
+        if (text.len() as u64) < bytes {
+            return Err(missing());
+        }
+        let units = text
+            .chunks_exact(2)
+            .map(|pair| u16::from_be_bytes([pair[0], pair[1]]));
+        Ok(String::from_utf16_lossy(&units.collect::<Vec<_>>()))
+    }
+
+    fn explained(&self, error: &io::Error) -> Problem {
+        Problem::new(format!(
+            "{}: {error}; avatars and bookmarks are in this file, so copy the whole folder",
+            self.path.display()
+        ))
+    }
+}

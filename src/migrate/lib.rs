@@ -1,0 +1,131 @@
+//! Reads data from other servers for migration: Openfire database dumps and XEP-0227 exports.
+//!
+//! A file is read twice. The first pass produces the report of what it contains and what cannot be
+//! migrated. The second pass streams it as import lines, so memory use does not grow with the
+//! archive.
+
+mod account_data;
+pub mod csv_users;
+mod encoding_check;
+mod hsqldb;
+mod input;
+pub mod json_lines;
+mod kind;
+mod merge;
+mod openfire;
+mod parts;
+mod passwords;
+mod privacy;
+mod problem;
+mod report;
+mod row;
+pub mod scratch;
+mod spool;
+mod sql;
+mod submission;
+mod xep0227;
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::config::Xmpp;
+use hearth_service::import::line::Line;
+use hearth_state::audit::ImportId;
+use kind::Kind;
+pub use parts::{Part, Parts};
+pub use passwords::SecurityFile;
+pub use problem::{Problem, Result};
+pub use report::{Lines, Report, Section};
+pub use submission::Batch;
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// Wraps the file while it is read, for progress reporting.
+pub type Wrap<'w> = &'w dyn Fn(File) -> Box<dyn Read>;
+
+/// The options of an import.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    pub parts: Parts,
+    /// Openfire's `conf/security.xml`, with the salt of the passwords.
+    pub security: Option<SecurityFile>,
+    /// Whether to import the API access settings, so that API clients can keep using the same
+    /// secret.
+    pub api_access: bool,
+}
+
+/// A dump after the first pass.
+pub struct Dump {
+    pub report: Report,
+    /// A digest of its messages.
+    pub id: ImportId,
+    /// An upper bound on the number of its messages.
+    pub messages: u64,
+    /// The time of the oldest message.
+    pub oldest: Option<Timestamp>,
+    path: PathBuf,
+    found: Found,
+}
+
+enum Found {
+    Openfire(Box<openfire::Openfire>, Kind),
+    Accounts(Box<xep0227::Accounts>),
+}
+
+impl Dump {
+    /// Runs the first pass over a dump. Nothing is changed.
+    ///
+    /// # Errors
+    /// The file is not a supported dump, or is damaged. The message says what to do.
+    pub fn read(path: &Path, options: Options, wrap: Wrap) -> Result<Self> {
+        let kind = Kind::of(path)?;
+        let found = match kind {
+            Kind::Accounts => {
+                let accounts = xep0227::Accounts::read(path, options, wrap)?;
+                Found::Accounts(Box::new(accounts))
+            }
+            kind => {
+                let openfire = openfire::Openfire::read(path, &kind, options, wrap)?;
+                Found::Openfire(Box::new(openfire), kind)
+            }
+        };
+        let (mut report, tally) = match &found {
+            Found::Openfire(openfire, _) => (openfire.report(), openfire.tally()),
+            Found::Accounts(accounts) => (accounts.report(), accounts.tally()),
+        };
+        let days = Xmpp::default().archive_days;
+        let begin = Timestamp::now().earlier(DAY * days);
+        if let Some(oldest) = tally.oldest.filter(|oldest| *oldest < begin) {
+            let age = Timestamp::now()
+                .since_epoch()
+                .saturating_sub(oldest.since_epoch());
+            let age = age.as_secs().div_ceil(DAY.as_secs());
+            let why = format!(
+                "are kept only if archive_days in hearth.toml ({days} by default) covers them at the time of the import: the oldest needs {age}, and 0 keeps all"
+            );
+            report.lose(format!("messages older than {days} days"), why);
+        }
+        Ok(Self {
+            report,
+            id: tally.digest(),
+            messages: tally.count(),
+            oldest: tally.oldest,
+            path: path.to_owned(),
+            found,
+        })
+    }
+
+    /// Passes all objects to `take`, dependencies first and messages in chronological order.
+    ///
+    /// # Errors
+    /// The dump has changed since the first pass, or `take` fails.
+    pub fn give(self, wrap: Wrap, take: &mut dyn FnMut(Line) -> Result<()>) -> Result<()> {
+        match self.found {
+            Found::Openfire(openfire, kind) => openfire.give(&self.path, &kind, wrap, take),
+            Found::Accounts(accounts) => accounts.give(&self.path, wrap, take),
+        }
+    }
+}

@@ -1,0 +1,287 @@
+//! Converts accounts with their credentials, passwords, properties and lockouts.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{Credential, ScramHash, Secret};
+use hearth_service::import::check;
+use hearth_service::import::line::{Account, AccountExtras, Line, Seen};
+use hearth_service::users::{KEY_MAX, NAME_MAX};
+use hearth_xml::Element;
+
+use super::{Openfire, prepared, settings};
+use crate::passwords::{Opener, Person, credential};
+use crate::privacy::{PrivacyLists, StoredList};
+use crate::row::{Row, fitting};
+
+/// The SCRAM mechanisms that Hearth supports.
+const MECHANISMS: [&str; 2] = ["SCRAM-SHA-1", "SCRAM-SHA-256"];
+
+/// The account that Openfire's schema creates, and its publicly known password.
+const SCHEMA_ADMIN: (&str, &str) = ("admin", "admin");
+
+/// Openfire replaces the plain text with SCRAM credentials at the first login, so both are checked.
+fn has_default_password(name: &Localpart, password: Option<&str>, keys: &[Credential]) -> bool {
+    let (admin, default) = SCHEMA_ADMIN;
+    name.as_str() == admin
+        && (password == Some(default) || keys.iter().any(|key| key.verify(default)))
+}
+
+/// The SCRAM credential in a row, if any.
+fn keys(row: &Row) -> Option<Credential> {
+    let rounds = row
+        .number("iterations")
+        .filter(|rounds| *rounds > 0)
+        .unwrap_or(4096);
+    credential(
+        row.text("salt")?,
+        rounds,
+        row.text("storedkey")?,
+        row.text("serverkey")?,
+    )
+}
+
+impl Openfire {
+    pub(super) fn settle_accounts(&mut self) {
+        let mut rows = BTreeMap::<Localpart, Row>::new();
+        for row in self.take_if_used("ofuser", "user") {
+            let given = row.name("username").to_owned();
+            let Some(name) = prepared(&given) else {
+                self.report.lose(given, "not a valid username");
+                continue;
+            };
+            // Openfire itself looks up accounts only by the normalized name.
+            let other = match *name == *given {
+                true => rows.insert(name, row),
+                false if rows.contains_key(&name) => Some(row),
+                false => rows.insert(name, row),
+            };
+            if let Some(other) = other {
+                let why = "differs from another account only in letter case";
+                self.report.lose(other.name("username"), why);
+            }
+        }
+        let mut stronger = HashMap::<Localpart, Vec<Credential>>::new();
+        for row in self.take("ofuserscram") {
+            let mechanism = row.name("mechanism");
+            let is_known = MECHANISMS
+                .iter()
+                .any(|known| mechanism.eq_ignore_ascii_case(known));
+            if let (true, Some(name), Some(keys)) =
+                (is_known, prepared(row.name("username")), keys(&row))
+            {
+                stronger.entry(name).or_default().push(keys);
+            }
+        }
+        let mut properties = HashMap::<Localpart, Vec<(String, String)>>::new();
+        for mut row in self.take("ofuserprop") {
+            if let Some(name) = prepared(row.name("username")) {
+                let key = fitting(row.name("name"), KEY_MAX);
+                let value = row.take("propvalue").unwrap_or_default();
+                if !key.is_empty() {
+                    properties.entry(name).or_default().push((key, value));
+                }
+            }
+        }
+        let locks = self.locks();
+        let has_passwords = self.uses_database("auth");
+        let key = self.password_key();
+        let mut opener = Opener::new(key.as_deref(), self.options.security.as_ref());
+        let known: Vec<_> = rows
+            .values()
+            .filter_map(|row| {
+                let text = row
+                    .text("encryptedpassword")
+                    .filter(|text| !text.is_empty())?;
+                Some((text, keys(row)?))
+            })
+            .take(20)
+            .collect();
+        opener.learn(known.iter().map(|(text, keys)| (*text, keys)));
+        for (name, row) in rows {
+            let mut credentials = stronger.remove(&name).unwrap_or_default();
+            credentials.extend(keys(&row).filter(|_| credentials.is_empty()));
+            credentials.sort_by_key(Credential::hash);
+            credentials.dedup_by_key(|one| one.hash());
+            let filled = |column| row.text(column).filter(|text: &&str| !text.is_empty());
+            let filled = |column| filled(column).filter(|_| has_passwords);
+            credentials.retain(|_| has_passwords);
+            let encrypted = filled("encryptedpassword");
+            let opened = encrypted
+                .and_then(|text| opener.open(text))
+                .filter(|text| !text.is_empty());
+            let password = filled("plainpassword").map(str::to_owned).or(opened);
+            if has_default_password(&name, password.as_deref(), &credentials) {
+                let why = "still has Openfire's default password, so this account is not imported: admin keeps its Hearth password";
+                self.report.decide(name.to_string(), why);
+                self.names.insert(name);
+                continue;
+            }
+            if password.is_none() && credentials.is_empty() && encrypted.is_some() {
+                let why = match key {
+                    Some(_) => {
+                        "has an encrypted password that cannot be read: pass Openfire's conf/security.xml with --security-xml, or set a new one afterwards"
+                    }
+                    None => {
+                        "has an encrypted password, and the dump lacks its key, the property passwordKey: set a new one afterwards"
+                    }
+                };
+                self.report.decide(name.to_string(), why);
+            }
+            let text = |column| row.text(column).map(|text| fitting(text, NAME_MAX));
+            let account = Account {
+                username: name.to_string(),
+                credentials,
+                name: text("name"),
+                email: text("email"),
+                created: row.time("creationdate"),
+                modified: row.time("modificationdate"),
+                properties: properties.remove(&name).unwrap_or_default(),
+                locked: locks.contains_key(&name),
+            };
+            if let Err(why) = check::account(account.clone(), Timestamp(0)) {
+                self.report.lose(name.to_string(), why.to_string());
+                continue;
+            }
+            self.count_password(&account, password.is_some());
+            self.names.insert(name);
+            let password = password.map(Secret::new);
+            self.people.push(Person { account, password });
+        }
+        for (name, end) in &locks {
+            if let Some(end) = end.filter(|_| self.is_known(name)) {
+                let why = format!(
+                    "is locked until {}; in Hearth a lockout does not expire",
+                    end.to_stamp()
+                );
+                self.report.lose(name.to_string(), why);
+            }
+        }
+        self.settle_extras(properties, locks.into_keys().collect());
+        self.report.count("accounts", self.people.len() as u64);
+        self.settle_seen();
+        self.settle_privacy_lists();
+    }
+
+    /// Locks and properties of accounts that the dump does not contain, such as LDAP users.
+    fn settle_extras(
+        &mut self,
+        mut properties: HashMap<Localpart, Vec<(String, String)>>,
+        mut locked: BTreeSet<Localpart>,
+    ) {
+        let imported = self
+            .people
+            .iter()
+            .map(|person| person.account.username.as_str());
+        let imported: HashSet<&str> = imported.collect();
+        locked.retain(|name| !imported.contains(name.as_str()));
+        let names: BTreeSet<Localpart> = properties.keys().chain(&locked).cloned().collect();
+        for name in names {
+            let mut extras = AccountExtras {
+                username: name.to_string(),
+                properties: properties.remove(&name).unwrap_or_default(),
+                locked: locked.contains(&name),
+            };
+            if !self.is_known(&name) {
+                if !extras.properties.is_empty() {
+                    let why = "properties of an account that is not in this dump";
+                    self.report.lose(extras.username, why);
+                }
+                continue;
+            }
+            // The import may be running as this account.
+            if extras.locked && name.as_str() == SCHEMA_ADMIN.0 {
+                extras.locked = false;
+                let why =
+                    "is locked in Openfire, but stays unlocked in Hearth: lock it after the import";
+                self.report.decide(name.to_string(), why);
+            }
+            self.report
+                .count("locks and properties of external accounts", 1);
+            self.first.push(Line::AccountExtras(extras));
+        }
+    }
+
+    /// Converts last-seen times. The last presence status, which Openfire also keeps, is not
+    /// imported.
+    fn settle_seen(&mut self) {
+        for row in self.take("ofpresence") {
+            let Some(at) = row.time("offlinedate") else {
+                continue;
+            };
+            if let Some(name) = self.owner(row.name("username"), "a last-seen time") {
+                let username = name.to_string();
+                self.then.push(Line::Seen(Seen { username, at }));
+            }
+        }
+    }
+
+    /// The key that encrypts passwords. It may itself be encrypted.
+    fn password_key(&self) -> Option<String> {
+        let mut rows = self.rows("ofproperty").iter();
+        let row = rows.find(|row| row.name("name") == "passwordKey")?;
+        let opener = Opener::of_properties(self.options.security.as_ref());
+        settings::value(row.clone(), &opener)
+    }
+
+    fn count_password(&mut self, account: &Account, is_readable: bool) {
+        let passwords = &mut self.report.passwords;
+        let has_best = account
+            .credentials
+            .iter()
+            .any(|one| one.hash() == ScramHash::Sha256);
+        match (is_readable, account.credentials.is_empty()) {
+            (true, _) => passwords.readable += 1,
+            (false, true) => passwords.none.push(account.username.clone()),
+            (false, false) => {
+                passwords.keys += 1;
+                passwords.weak += u64::from(!has_best);
+            }
+        }
+    }
+
+    /// The locked accounts, each with the end of its lockout, if any.
+    fn locks(&mut self) -> BTreeMap<Localpart, Option<Timestamp>> {
+        let now = Timestamp::now();
+        let flags = self.take("ofuserflag").into_iter();
+        let locks = flags.filter(|row| row.name("name") == "lockout");
+        let locks = locks.filter(|row| row.time("endtime").is_none_or(|end| end > now));
+        let mut locked = BTreeMap::new();
+        for row in locks {
+            if row.time("starttime").is_some_and(|start| start > now) {
+                let why = "has a scheduled lockout, which Hearth does not support";
+                self.report.lose(row.name("username"), why);
+            } else if let Some(name) = prepared(row.name("username")) {
+                locked.insert(name, row.time("endtime"));
+            }
+        }
+        locked
+    }
+
+    /// Openfire keeps the blocklist (XEP-0191) in the default list, as Hearth does.
+    fn settle_privacy_lists(&mut self) {
+        let mut lists = PrivacyLists::default();
+        let mut rows = Vec::from_iter(self.take("ofprivacylist"));
+        rows.sort_by_key(|row| !row.is_set("isdefault"));
+        for row in rows {
+            let Some(owner) = self.owner(row.name("username"), "a privacy list") else {
+                continue;
+            };
+            let name = row.name("name");
+            let Ok(element) = Element::stored(row.name("list").trim()) else {
+                let why = "a privacy list is not imported: it is not well-formed XML";
+                self.report.lose(format!("{owner} ({name})"), why);
+                continue;
+            };
+            let stored = StoredList {
+                name,
+                element: &element,
+                is_default: row.is_set("isdefault"),
+            };
+            lists.add(&owner, &stored, &mut self.report);
+        }
+        lists.count(&mut self.report);
+        self.then.extend(lists.into_lines());
+    }
+}

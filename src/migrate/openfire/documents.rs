@@ -1,0 +1,168 @@
+//! Converts per-account XML: vCards, and private storage as Openfire kept it before 4.3. Room
+//! vCards are in the same table, under the room's JID.
+
+use std::collections::BTreeMap;
+
+use hearth_base::jid::BareJid;
+use hearth_service::import::check;
+use hearth_service::import::line::{Document, Line, RoomName, RoomVcard};
+use hearth_state::services::label;
+use hearth_xml::{Element, ns};
+
+use super::{Openfire, prepared};
+use crate::row::Row;
+
+#[derive(Default)]
+pub struct Documents {
+    /// The number of documents of each user or room.
+    vcards: BTreeMap<String, u64>,
+    elements: BTreeMap<String, u64>,
+    /// The owners of documents that cannot be imported intact, each with the reason.
+    bad: Vec<(String, String)>,
+}
+
+impl Documents {
+    pub fn note(&mut self, table: &str, row: &Row) {
+        let is_vcard = table == "ofvcard";
+        let column = if is_vcard { "vcard" } else { "privatedata" };
+        let document = Document {
+            username: row.name("username").to_owned(),
+            xml: row.name(column).to_owned(),
+        };
+        let owner = document.username.clone();
+        let checked = match is_vcard {
+            true => {
+                if document.xml.len() > check::VCARD_MAX {
+                    let why = "a vCard that is too large, so its photo is removed";
+                    self.bad.push((owner.clone(), why.into()));
+                }
+                check::vcard_element(&mended(document).xml).map(drop)
+            }
+            false => check::private(document).map(drop),
+        };
+        let counts = if is_vcard {
+            &mut self.vcards
+        } else {
+            &mut self.elements
+        };
+        match checked {
+            Ok(()) => *counts.entry(owner).or_default() += 1,
+            Err(why) => self.bad.push((owner, why.to_string())),
+        }
+    }
+}
+
+/// Whether the owner is a room. Usernames contain no `@`.
+fn is_room(owner: &str) -> bool {
+    owner.contains('@')
+}
+
+/// Removes the photo from an oversized vCard, and adds the namespace that some old clients omit.
+fn mended(document: Document) -> Document {
+    let text = document.xml.trim();
+    let is_large = text.len() > check::VCARD_MAX;
+    if !is_large && text.contains(ns::VCARD) {
+        return document;
+    }
+    let inside = match text.contains(ns::VCARD) {
+        true => format!("<x>{text}</x>"),
+        false => format!("<x xmlns='{}'>{text}</x>", ns::VCARD),
+    };
+    let Ok(outside) = Element::stored(&inside) else {
+        return document;
+    };
+    let Some(mut vcard) = outside.children().next().cloned() else {
+        return document;
+    };
+    if is_large {
+        vcard.retain_children(|child| !child.is("PHOTO", ns::VCARD));
+    }
+    Document {
+        xml: vcard.to_string(),
+        ..document
+    }
+}
+
+impl Openfire {
+    pub(super) fn settle_documents(&mut self) {
+        let documents = &mut self.documents;
+        for (owner, why) in documents.bad.extract_if(.., |(owner, _)| !is_room(owner)) {
+            self.report.lose(owner, why);
+        }
+        let vcards = std::mem::take(&mut documents.vcards).into_iter();
+        let (of_rooms, mut vcards): (BTreeMap<_, _>, _) =
+            vcards.partition(|(owner, _)| is_room(owner));
+        documents.vcards = of_rooms;
+        let elements = std::mem::take(&mut documents.elements);
+        if self.has_directory_vcards && !vcards.is_empty() {
+            let what = format!("{} vCards", std::mem::take(&mut vcards).len());
+            self.report
+                .lose(what, "ignored, because vCards come from the directory");
+        }
+        let mut known = |counts: BTreeMap<String, u64>, what| -> u64 {
+            let counts = counts.into_iter();
+            let counts = counts.filter(|(name, _)| self.owner(name, what).is_some());
+            counts.map(|(_, count)| count).sum()
+        };
+        let (vcards, elements) = (known(vcards, "a vCard"), known(elements, "private data"));
+        self.report.count("vCards", vcards);
+        self.report.count("elements of private storage", elements);
+    }
+
+    /// Reports room vCards. It must run after the rooms are converted.
+    pub(super) fn settle_room_vcards(&mut self) {
+        let Documents { vcards, bad, .. } = std::mem::take(&mut self.documents);
+        for (room, why) in bad {
+            self.report.lose(room, why);
+        }
+        let is_here =
+            |room: &String| BareJid::parse(room).is_ok_and(|room| self.messages.has_room(&room));
+        let (here, gone): (Vec<_>, Vec<_>) = vcards.into_keys().partition(is_here);
+        self.report.count("vCards of rooms", here.len() as u64);
+        if !gone.is_empty() {
+            let what = format!("vCards of {} rooms", gone.len());
+            self.report.lose(what, "these rooms are gone");
+        }
+    }
+
+    fn room_vcard(&self, document: Document) -> Option<Line> {
+        let (server, jid) = (
+            self.domain.as_ref()?,
+            BareJid::parse(&document.username).ok()?,
+        );
+        let room = RoomName {
+            service: label(jid.domain(), server).to_owned(),
+            room: jid.node()?.to_owned(),
+        };
+        let xml = mended(document).xml;
+        let vcard = RoomVcard { room, xml };
+        check::room_vcard(&vcard, server).ok()?;
+        self.messages
+            .has_room(&jid)
+            .then_some(Line::RoomVcard(vcard))
+    }
+
+    /// Converts a row to an import line. `None` if it cannot be imported.
+    pub(super) fn document(&self, table: &str, mut row: Row) -> Option<Line> {
+        let is_vcard = table == "ofvcard";
+        let column = if is_vcard { "vcard" } else { "privatedata" };
+        let document = Document {
+            username: row.take("username").unwrap_or_default(),
+            xml: row.take(column).unwrap_or_default(),
+        };
+        if is_vcard && is_room(&document.username) {
+            return self.room_vcard(document);
+        }
+        prepared(&document.username).filter(|name| self.is_known(name))?;
+        if is_vcard && self.has_directory_vcards {
+            return None;
+        }
+        if is_vcard {
+            let document = mended(document);
+            check::vcard(document.clone()).ok()?;
+            return Some(Line::Vcard(document));
+        }
+        check::private(document.clone()).ok()?;
+        Some(Line::Private(document))
+    }
+}

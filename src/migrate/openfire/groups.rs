@@ -1,0 +1,133 @@
+//! Converts groups and their shared roster settings.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use hearth_base::jid::Domain;
+use hearth_base::userref::user_reference;
+use hearth_service::import::check;
+use hearth_service::import::line::{Group, GroupSharing, Line};
+use hearth_state::groups::Sharing;
+
+use super::Openfire;
+
+/// The prefix of the shared roster properties.
+const SHARED: &str = "sharedRoster.";
+/// The property that says in whose rosters a group appears.
+const SHOWN: &str = "sharedRoster.showInRoster";
+const LISTED: &str = "sharedRoster.groupList";
+const DISPLAYED: &str = "sharedRoster.displayName";
+
+/// Property values by group name and property name.
+type Properties = HashMap<(String, String), String>;
+
+/// A group's shared roster settings, limited to the groups that `exists` accepts.
+fn sharing_of(name: &str, properties: &Properties, exists: impl Fn(&str) -> bool) -> GroupSharing {
+    let property = |key: &str| {
+        let value = properties.get(&(name.to_owned(), key.to_owned()));
+        value.map(String::as_str).unwrap_or_default()
+    };
+    let shown = property(SHOWN);
+    let listed = property(LISTED).split(',').map(str::trim);
+    let listed = listed.filter(|other| !other.is_empty() && exists(other));
+    let displayed = Some(property(DISPLAYED)).filter(|title| !title.is_empty());
+    GroupSharing {
+        name: name.to_owned(),
+        shared: matches!(shown, "onlyGroup" | "everybody"),
+        sharing: Sharing {
+            display_name: displayed.map(Arc::from),
+            with_everybody: shown == "everybody",
+            with_groups: listed.map(Arc::from).collect(),
+        },
+    }
+}
+
+impl Openfire {
+    /// Whether some groups are not in the database. The cluster may have them.
+    pub(super) fn has_external_groups(&self) -> bool {
+        !self.providers("group").is_empty()
+    }
+
+    pub(super) fn settle_groups(&mut self, domain: &Domain) {
+        let mut people = HashMap::<String, [Vec<String>; 2]>::new();
+        for mut row in self.take_if_used("ofgroupuser", "group") {
+            let (is_admin, group) = (row.is_set("administrator"), row.take("groupname"));
+            let lists = people.entry(group.unwrap_or_default()).or_default();
+            lists[usize::from(is_admin)].extend(row.take("username"));
+        }
+        let mut properties = Properties::new();
+        for mut row in self.take("ofgroupprop") {
+            let key = (
+                row.take("groupname").unwrap_or_default(),
+                row.take("name").unwrap_or_default(),
+            );
+            if !key.1.starts_with(SHARED) {
+                let why = "a property of a group; Hearth's groups have no properties";
+                self.report.lose(format!("{} of {}", key.1, key.0), why);
+                continue;
+            }
+            properties.insert(key, row.take("propvalue").unwrap_or_default());
+        }
+        let rows = self.take_if_used("ofgroup", "group");
+        let names: HashSet<String> = rows
+            .iter()
+            .map(|row| row.name("groupname").into())
+            .collect();
+        let has_external = self.has_external_groups();
+        let exists = |name: &str| has_external || names.contains(name);
+        for mut row in rows {
+            let name = row.take("groupname").unwrap_or_default();
+            let GroupSharing {
+                shared, sharing, ..
+            } = sharing_of(&name, &properties, exists);
+            let [mut members, mut admins] = people.remove(&name).unwrap_or_default();
+            // Openfire may list a user as both member and administrator. The administrator role
+            // wins.
+            let reference = |user: &String| user_reference(user, domain).ok();
+            let also: HashSet<_> = admins.iter().filter_map(reference).collect();
+            members.retain(|user| !reference(user).is_some_and(|user| also.contains(&user)));
+            for list in [&mut members, &mut admins] {
+                list.retain(|user| {
+                    let is_good = user_reference(user, domain).is_ok();
+                    if !is_good {
+                        self.report.lose(
+                            format!("{user} in {name}"),
+                            "not a valid JID, so the member is skipped",
+                        );
+                    }
+                    is_good
+                });
+            }
+            let group = Group {
+                description: row.take("description"),
+                shared,
+                sharing,
+                admins,
+                members,
+                name,
+            };
+            match check::group(group.clone(), domain) {
+                Ok(_) => {
+                    self.report.count("groups", 1);
+                    self.then.push(Line::Group(group));
+                }
+                Err(why) => self.report.lose(group.name, why.to_string()),
+            }
+        }
+        let external = properties.keys().map(|(name, _)| name);
+        let external: BTreeSet<_> = external
+            .filter(|name| has_external && !names.contains(*name))
+            .collect();
+        for name in external {
+            let sharing = sharing_of(name, &properties, exists);
+            if sharing.shared {
+                self.report.count("shared external groups", 1);
+                self.then.push(Line::GroupSharing(sharing));
+            }
+        }
+        for name in people.into_keys() {
+            let why = "has members, but the group no longer exists";
+            self.report.lose(name, why);
+        }
+    }
+}

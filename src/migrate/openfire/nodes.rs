@@ -1,0 +1,303 @@
+//! Imports PubSub and PEP nodes: avatars, bookmarks, encryption keys, news.
+//!
+//! Since 4.3, Openfire also keeps private XML storage (XEP-0049) here, as the item `current` of
+//! nodes that only their owner can read.
+
+use std::collections::BTreeMap;
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_service::import::check;
+use hearth_service::import::line::{Document, Item, Line, Node};
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, named};
+use hearth_state::pubsub::{AccessModel, Affiliation, PublishModel, SendLast, Setting, UNLIMITED};
+use hearth_xml::ns;
+
+use super::Openfire;
+use crate::Part;
+use crate::row::Row;
+
+pub const TABLES: [&str; 5] = [
+    "ofpubsubnode",
+    "ofpubsubnodegroups",
+    "ofpubsubaffiliation",
+    "ofpubsubsubscription",
+    "ofpubsubitem",
+];
+/// The service ID of the server-wide PubSub service in Openfire's tables.
+const SERVICE: &str = "pubsub";
+/// The ID of the item that holds a private storage element.
+const CURRENT: &str = "current";
+
+/// The service ID (the owner's JID for PEP) and the node ID.
+type Key = (String, String);
+
+#[derive(Default)]
+pub struct Nodes(BTreeMap<Key, Found>);
+
+#[derive(Default)]
+struct Found {
+    node: Node,
+    /// The owner's roster groups that can read the node.
+    groups: Vec<Box<str>>,
+    /// Whether `ofPubsubNode` has a row for it as a leaf node.
+    is_there: bool,
+    /// Whether it is a collection node.
+    is_collection: bool,
+    /// Whether only the owner can read it.
+    is_private: bool,
+    /// The number of items that look like private storage elements, and of other items.
+    elements: u64,
+    items: u64,
+    /// Why the remaining items cannot be imported.
+    bad: Vec<String>,
+    /// Its index among the imported nodes.
+    number: Option<u64>,
+}
+
+impl Found {
+    /// Whether the node is only used for private storage, even if it is empty.
+    fn is_storage(&self) -> bool {
+        self.is_private && self.items == 0
+    }
+
+    /// Whether items that look like private storage elements really are. Those that others can read
+    /// are not, except for the bookmark list.
+    fn has_elements(&self, node: &str) -> bool {
+        self.is_private || is_bookmark_list(node)
+    }
+}
+
+/// A private storage element has no full JID as its publisher.
+fn looks_stored(row: &Row) -> bool {
+    row.name("id") == CURRENT && !row.name("jid").contains('/')
+        || is_bookmark_list(row.name("nodeid"))
+}
+
+/// The legacy bookmark list is a private storage element, however it was written.
+fn is_bookmark_list(node: &str) -> bool {
+    node == ns::BOOKMARK_LIST
+}
+
+impl Nodes {
+    pub fn note(&mut self, table: &str, row: &Row) {
+        let key = (row.name("serviceid"), row.name("nodeid"));
+        // The root node of an account or of the service. Contacts are subscribed to it.
+        if key.1.is_empty() || key.0 == key.1 {
+            return;
+        }
+        let found = self.0.entry((key.0.to_owned(), key.1.to_owned()));
+        let found = found.or_default();
+        let jid = Some(row.name("jid")).filter(|jid| BareJid::parse(jid).is_ok());
+        let jid = jid.map(str::to_owned);
+        match table {
+            "ofpubsubnode" if row.is_set("leaf") => {
+                found.is_there = true;
+                found.is_private = row.name("accessmodel") == "whitelist" && key.0.contains('@');
+                found.node.created = row.time("creationdate");
+                found.node.settings = settings(row, key.0 == SERVICE);
+            }
+            "ofpubsubnode" => found.is_collection = true,
+            "ofpubsubaffiliation" => {
+                let affiliation = named(&AFFILIATIONS, row.name("affiliation")).flatten();
+                found.node.affiliations.extend(jid.zip(affiliation));
+            }
+            "ofpubsubsubscription" => {
+                let subscription = named(&SUBSCRIPTIONS, row.name("state")).flatten();
+                found.node.subscriptions.extend(jid.zip(subscription));
+            }
+            "ofpubsubnodegroups" => found.groups.push(row.name("rostergroup").into()),
+            "ofpubsubitem" if !check::is_node_name(row.name("id")) => {
+                found.bad.push("an item without a name".into());
+            }
+            "ofpubsubitem" => match looks_stored(row) {
+                true => {
+                    let document = Document {
+                        username: CURRENT.into(), // the username is irrelevant for this check
+                        xml: row.name("payload").to_owned(),
+                    };
+                    match check::private(document) {
+                        Ok(_) => found.elements += 1,
+                        Err(why) => found.bad.push(why.to_string()),
+                    }
+                }
+                false => match check::payload(row.name("payload")) {
+                    Ok(_) => found.items += 1,
+                    Err(why) => found.bad.push(why.to_string()),
+                },
+            },
+            _ => {}
+        }
+    }
+
+    /// Takes the nodes to import, in index order.
+    pub fn take(&mut self) -> Vec<Node> {
+        let all = self.0.values_mut().filter(|found| found.number.is_some());
+        all.map(|found| std::mem::take(&mut found.node)).collect()
+    }
+}
+
+/// Openfire creates PEP nodes with one item and presence access, whatever the client requests.
+/// Those values are therefore not imported, and the node gets the defaults for its name.
+fn settings(row: &Row, is_of_service: bool) -> Vec<Setting> {
+    let text =
+        |column: &str| Some(Box::<str>::from(row.name(column))).filter(|text| !text.is_empty());
+    let switch = |column, setting: fn(bool) -> Setting| setting(row.is_set(column));
+    let mut settings = vec![
+        switch("deliverpayloads", Setting::IncludesPayloads),
+        switch("notifydelete", Setting::NotifiesDelete),
+        switch("notifyretract", Setting::NotifiesRetract),
+        switch("subscriptionenabled", Setting::HasSubscribers),
+    ];
+    settings.extend(text("name").map(Setting::Title));
+    settings.extend(text("description").map(Setting::Description));
+    settings.extend(text("payloadtype").map(Setting::PayloadType));
+    settings.extend(match row.name("publishermodel") {
+        "open" => Some(Setting::Publish(PublishModel::Open)),
+        "subscribers" => Some(Setting::Publish(PublishModel::Subscribers)),
+        _ => None,
+    });
+    let most = row.number("maxitems").unwrap_or_default();
+    if is_of_service || most > 1 {
+        let most = u32::try_from(most).ok().filter(|most| *most > 0);
+        settings.push(Setting::MaxItems(most.unwrap_or(UNLIMITED)));
+    }
+    let access = match row.name("accessmodel") {
+        "open" => Some(AccessModel::Open),
+        "authorize" => Some(AccessModel::Authorize),
+        "whitelist" => Some(AccessModel::Whitelist),
+        "roster" => Some(AccessModel::Roster),
+        _ if is_of_service => Some(AccessModel::Presence),
+        _ => None,
+    };
+    settings.extend(access.map(Setting::Access));
+    if is_of_service {
+        let sends = row.is_set("senditemsubscribe");
+        settings.extend([
+            switch("persistitems", Setting::Persists),
+            switch("notifyconfigchanges", Setting::NotifiesConfig),
+            Setting::SendLast(if sends {
+                SendLast::OnSubscription
+            } else {
+                SendLast::Never
+            }),
+        ]);
+    }
+    settings
+}
+
+impl Openfire {
+    pub(super) fn settle_nodes(&mut self, domain: &Domain) {
+        let mut nodes = std::mem::take(&mut self.nodes);
+        let (mut number, mut elements, mut items, mut count) = (0, 0, 0, 0);
+        for ((host, name), found) in &mut nodes.0 {
+            let is_wanted = self.heed(match host == SERVICE {
+                true => Part::Rooms,
+                false => Part::Users,
+            });
+            let shown = format!("{name} of {host}");
+            for why in found.bad.drain(..) {
+                self.report.lose(&shown, why);
+            }
+            if !found.is_there {
+                let why = match found.is_collection {
+                    true => "a collection of nodes; only its leaf nodes are imported",
+                    false => "data of a node that no longer exists",
+                };
+                self.report.lose(shown, why);
+                continue;
+            }
+            found.node.name.clone_from(name);
+            if host != SERVICE {
+                let owner = BareJid::parse(host).ok();
+                let owner = owner.and_then(|owner| owner.local_user(domain));
+                let Some(owner) = owner.filter(|owner| self.is_known(owner)) else {
+                    self.report
+                        .lose(shown, "published by a user without an account");
+                    found.is_there = false;
+                    continue;
+                };
+                found.node.username = Some(owner.to_string());
+            } else {
+                self.find_owner(&shown, &mut found.node, domain);
+            }
+            if !found.has_elements(name) {
+                found.items += std::mem::take(&mut found.elements);
+            }
+            if found.is_private && found.items + found.elements == 0 {
+                self.report.lose(&shown, "an empty element of private storage: Openfire writes these every two minutes, so make the dump after it has stopped");
+            }
+            elements += if is_wanted { found.elements } else { 0 };
+            if found.is_storage() || (found.items == 0 && found.elements > 0) {
+                continue;
+            }
+            if !found.groups.is_empty() {
+                let groups = std::mem::take(&mut found.groups);
+                found.node.settings.push(Setting::Groups(groups));
+            }
+            if is_wanted {
+                items += found.items;
+                count += 1;
+            }
+            found.number = Some(number);
+            number += 1;
+        }
+        self.report.heed(true);
+        self.nodes = nodes;
+        self.report.count("elements of private storage", elements);
+        self.report.count("nodes of publish-subscribe", count);
+        self.report.count("published items", items);
+    }
+
+    /// A service node is deleted with its last owner, so `admin` becomes the owner of a node that
+    /// has none.
+    fn find_owner(&mut self, shown: &str, node: &mut Node, domain: &Domain) {
+        let has_one = node.affiliations.iter().any(|(jid, what)| {
+            let user = BareJid::parse(jid).ok();
+            let user = user.and_then(|jid| jid.local_user(domain));
+            *what == Affiliation::Owner && user.is_some_and(|user| self.is_known(&user))
+        });
+        if !has_one {
+            let admin = format!("admin@{domain}");
+            self.report
+                .lose(shown, format!("had no owner, and now has {admin}"));
+            node.affiliations.retain(|(jid, _)| *jid != admin);
+            node.affiliations.push((admin, Affiliation::Owner));
+        }
+    }
+
+    /// Converts a row into an item with its node's index, or into a private storage element.
+    pub(super) fn published(&self, mut row: Row) -> Option<Published> {
+        let key = (
+            row.name("serviceid").to_owned(),
+            row.name("nodeid").to_owned(),
+        );
+        let found = self.nodes.0.get(&key).filter(|found| found.is_there)?;
+        if !check::is_node_name(row.name("id")) {
+            return None;
+        }
+        let is_element = looks_stored(&row) && found.has_elements(&key.1);
+        let payload = row.take("payload").unwrap_or_default();
+        check::payload(&payload).ok()?;
+        if is_element {
+            let username = BareJid::parse(&key.0).ok()?.node()?.to_owned();
+            let document = Document {
+                username,
+                xml: payload,
+            };
+            check::private(document.clone()).ok()?;
+            return Some(Published::Element(Line::Private(document)));
+        }
+        let item = Item {
+            id: row.take("id").unwrap_or_default(),
+            payload,
+            at: row.time("creationdate"),
+            publisher: row.take("jid").filter(|jid| BareJid::parse(jid).is_ok()),
+        };
+        Some(Published::Item(found.number?, item))
+    }
+}
+
+pub enum Published {
+    Item(u64, Item),
+    Element(Line),
+}

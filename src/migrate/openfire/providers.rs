@@ -1,0 +1,168 @@
+//! Openfire's providers: whether accounts, passwords and groups came from its database, from LDAP
+//! or from a third-party system. A provider class may delegate to several others.
+
+use hearth_base::jid::Domain;
+use hearth_state::properties::ADMIN_GROUP;
+
+use super::Openfire;
+use crate::Part;
+use crate::row::Row;
+
+/// Prefixes of the provider classes that only delegate, and of their properties.
+const ASKING: [&str; 2] = ["Hybrid", "Mapped"];
+const ASKED: [&str; 3] = ["hybrid", "authorizationbased", "propertybased"];
+/// The prefix of the LDAP providers. Hearth supports LDAP too.
+const DIRECTORY: &str = "Ldap";
+/// The prefix of the providers that read Openfire's own tables.
+const DATABASE: &str = "Default";
+/// The provider that takes administrators from a group, and its default group.
+const GROUP_ADMINS: (&str, &str) = ("GroupBasedAdminProvider", "openfire-administrators");
+/// Other kinds of provider, and the part of the import that each belongs to.
+const OTHER_KINDS: [(&str, Part); 4] = [
+    ("lockout", Part::Users),
+    ("userproperty", Part::Users),
+    ("vcard", Part::Users),
+    ("roster", Part::Contacts),
+];
+
+fn class(value: &str) -> String {
+    let name = value.trim().rsplit('.').next();
+    name.unwrap_or_default().to_owned()
+}
+
+impl Openfire {
+    /// The providers that Openfire consulted for this kind of data.
+    fn configured_providers(&self, kind: &str) -> Vec<String> {
+        let own = self.property(&format!("provider.{kind}.className"));
+        let own = own.map(class).filter(|own| !own.is_empty());
+        let own = own.unwrap_or_else(|| DATABASE.to_owned());
+        let is_asked = |name: &str| {
+            let name = name.to_lowercase();
+            let mut starts = ASKED.iter().map(|start| format!("{start}{kind}"));
+            starts.any(|start| name.starts_with(&start))
+                && name.ends_with("provider.classname")
+                && name.contains("userproperty") == (kind == "userproperty")
+        };
+        let mut classes = match ASKING.iter().any(|start| own.starts_with(start)) {
+            true => {
+                let rows = self.rows("ofproperty").iter();
+                let rows = rows.filter(|row| is_asked(row.name("name")));
+                rows.map(|row| class(row.name("propvalue"))).collect()
+            }
+            false => vec![own],
+        };
+        classes.retain(|class| !class.is_empty());
+        classes.sort();
+        classes.dedup();
+        classes
+    }
+
+    /// The configured providers other than the database.
+    pub(super) fn providers(&self, kind: &str) -> Vec<String> {
+        let mut classes = self.configured_providers(kind);
+        classes.retain(|class| !class.starts_with(DATABASE));
+        classes
+    }
+
+    fn uses(&self, kind: &str, prefix: &str) -> bool {
+        let classes = self.configured_providers(kind);
+        classes.iter().any(|class| class.starts_with(prefix))
+    }
+
+    /// Whether Openfire read this kind of data from its own tables.
+    pub(super) fn uses_database(&self, kind: &str) -> bool {
+        self.uses(kind, DATABASE)
+    }
+
+    /// Whether Openfire read this kind of data from LDAP.
+    pub(super) fn uses_directory(&self, kind: &str) -> bool {
+        self.uses(kind, DIRECTORY)
+    }
+
+    /// The group whose members were Openfire's administrators.
+    pub(super) fn admin_group(&self) -> Option<&str> {
+        let (provider, default) = GROUP_ADMINS;
+        let name = self.property(ADMIN_GROUP).unwrap_or(default);
+        self.uses("admin", provider).then_some(name)
+    }
+
+    /// Takes the rows of a table, or reports them if the provider of this kind never read them.
+    pub(super) fn take_if_used(&mut self, table: &str, kind: &str) -> Vec<Row> {
+        let rows = self.take(table);
+        if rows.is_empty() || self.uses_database(kind) {
+            return rows;
+        }
+        let why = format!(
+            "ignored, because Openfire's provider.{kind}.className did not read this table"
+        );
+        self.report
+            .lose(format!("{table} ({} rows)", rows.len()), why);
+        Vec::new()
+    }
+
+    /// The configured providers that Hearth does not support, as a list for the report.
+    fn strangers(&self, kind: &str) -> Option<String> {
+        let mut classes = self.providers(kind);
+        classes.retain(|class| !class.starts_with(DIRECTORY));
+        (!classes.is_empty()).then(|| classes.join(", "))
+    }
+
+    /// Whether accounts or their passwords are in a directory.
+    pub(super) fn is_in_directory(&self) -> bool {
+        self.uses_directory("user") || self.uses_directory("auth")
+    }
+
+    /// Reports providers whose data is neither in the dump nor in LDAP.
+    pub(super) fn warn_of_providers(&mut self, domain: &Domain) {
+        self.heed(Part::Users);
+        if let Some(classes) = self.strangers("user") {
+            let who = if self.names.is_empty() {
+                "those"
+            } else {
+                "some"
+            };
+            let why = format!(
+                "{who} of {domain} are not in this database but elsewhere ({classes}), which Hearth cannot query: create them in Hearth with passwords, then import their data"
+            );
+            self.report.decide("accounts", why);
+        } else if self.names.is_empty() && !self.is_in_directory() {
+            let why = "there is none in this dump: check that it is of the right database";
+            self.report.decide("accounts", why);
+        }
+        if let Some(classes) = self.strangers("auth") {
+            let why = format!(
+                "also checked elsewhere ({classes}): users whose password is only stored there need a new one"
+            );
+            self.report.decide("passwords", why);
+        }
+        if self.uses_directory("auth") && !self.uses_directory("user") {
+            let why = "Openfire used LDAP only to check the passwords of its own accounts, but Hearth gives every LDAP user an account: restrict them with ldap.searchFilter";
+            self.report.decide("provider.auth.className", why);
+        } else if self.uses_directory("user") && !self.uses_directory("auth") {
+            let why = "Openfire did not check passwords against LDAP, but Hearth does: LDAP users need their directory password";
+            self.report.decide("provider.auth.className", why);
+        }
+        for (kind, part) in OTHER_KINDS {
+            self.heed(part);
+            if let Some(classes) = self.strangers(kind) {
+                let why = format!(
+                    "Hearth cannot use {classes}: data that it kept outside this database is not imported"
+                );
+                self.report
+                    .decide(format!("provider.{kind}.className"), why);
+            }
+        }
+        self.heed(Part::Groups);
+        if let Some(classes) = self.strangers("group") {
+            let why = format!("also elsewhere ({classes}): create those in Hearth");
+            self.report.decide("groups", why);
+        }
+        self.heed(Part::Settings);
+        let admins = self.strangers("admin");
+        if let Some(classes) = admins.filter(|_| self.admin_group().is_none()) {
+            let why = format!("elsewhere ({classes}): grant them the role in Hearth");
+            self.report.decide("administrators", why);
+        }
+        self.report.heed(true);
+    }
+}

@@ -1,0 +1,258 @@
+//! Imports chat rooms (MUC) and their affiliations.
+
+use std::collections::{HashMap, HashSet};
+
+use chrono::DateTime;
+use hearth_base::clock::Timestamp;
+use hearth_base::groupjid;
+use hearth_base::jid::{Domain, Jid};
+use hearth_service::import::check::{self, ROOM_TEXT_MAX};
+use hearth_service::import::line::{Affiliated, Line, Room, RoomName, Subject};
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{AllowPm, Password, Role, Settings};
+use hearth_xml::{Element, ns};
+
+use super::Openfire;
+use crate::row::{Row, fitting};
+
+/// The columns of the room registration form, which are not imported.
+const WRITTEN: [&str; 5] = ["firstname", "lastname", "url", "email", "faqentry"];
+
+impl Openfire {
+    pub(super) fn settle_rooms(&mut self, domain: &Domain) {
+        let services = self.settle_services(domain);
+        let mut affiliations = self.affiliations();
+        let groups: HashSet<String> = self.then.iter().filter_map(Line::group).collect();
+        let mut known = HashSet::new();
+        for row in self.take("ofmucroom") {
+            let id = row.name("roomid").to_owned();
+            let name = RoomName {
+                service: services.name(row.name("serviceid")).to_owned(),
+                room: row.name("name").to_owned(),
+            };
+            let mut people = affiliations.remove(&id).unwrap_or_default();
+            let shown = format!("{}@{}", name.room, name.service);
+            let why = match check::address(&name, domain) {
+                Ok(address) if known.insert(address.jid()) => None,
+                Ok(_) => Some("differs from another room only in letter case".to_owned()),
+                Err(why) => Some(why.to_string()),
+            };
+            if let Some(why) = why {
+                self.report.lose(shown, why);
+                continue;
+            }
+            self.drop_bad_affiliations(&shown, &groups, &mut people);
+            self.find_room_owner(&shown, &mut people, domain);
+            let mut room = Room {
+                settings: settings(&row),
+                subject: subject(row.name("subject")),
+                created: row.time("creationdate"),
+                modified: row.time("modificationdate"),
+                affiliations: people,
+                name,
+            };
+            if shorten(&mut room) {
+                let why = format!(
+                    "had a text of more than {ROOM_TEXT_MAX} characters, which is truncated"
+                );
+                self.report.lose(&shown, why);
+            }
+            match check::room(room.clone(), domain) {
+                Ok(definition) => {
+                    self.report.count("rooms", 1);
+                    self.messages.add_room(id, definition.address.jid());
+                    self.then.push(Line::Room(Box::new(room)));
+                }
+                Err(why) => self.report.lose(shown, why.to_string()),
+            }
+        }
+        if !affiliations.is_empty() {
+            let what = format!("roles in {} rooms", affiliations.len());
+            self.report.lose(what, "these rooms are gone");
+        }
+        for row in self.take("ofmucroomretiree") {
+            let name = RoomName {
+                service: services.name(row.name("serviceid")).to_owned(),
+                room: row.name("name").to_owned(),
+            };
+            let shown = format!("{}@{}", name.room, name.service);
+            if !row.name("alternatejid").is_empty() {
+                let why = "a retired room: Hearth does not redirect visitors to its alternate room";
+                self.report.lose(&shown, why);
+            }
+            match check::address(&name, domain) {
+                Ok(_) => self.then.push(Line::Retired(name)),
+                Err(why) => self.report.lose(shown, why.to_string()),
+            }
+        }
+    }
+
+    fn find_room_owner(&mut self, room: &str, people: &mut Vec<Affiliated>, domain: &Domain) {
+        let mut ranks = people.iter().map(|one| one.affiliation);
+        if ranks.any(|rank| rank == Affiliation::Owner) {
+            return;
+        }
+        let jid = format!("admin@{domain}");
+        self.report
+            .lose(room, format!("had no owner, and now has {jid}"));
+        people.retain(|one| one.jid != jid);
+        people.push(Affiliated {
+            jid,
+            affiliation: Affiliation::Owner,
+            nickname: None,
+        });
+    }
+
+    /// Drops invalid affiliations, so that they do not prevent the import of the room. A JID with
+    /// several affiliations keeps the first.
+    fn drop_bad_affiliations(
+        &mut self,
+        room: &str,
+        groups: &HashSet<String>,
+        people: &mut Vec<Affiliated>,
+    ) {
+        let mut known = HashSet::new();
+        let has_external = self.has_external_groups();
+        people.retain(|one| {
+            let why = match Jid::parse(&one.jid) {
+                Err(_) => "no address, so the affiliation is left out",
+                Ok(jid) => match groupjid::decode(&jid) {
+                    Some(group) if !has_external && !groups.contains(&group) => {
+                        "a group that is not in this dump, so the affiliation is left out"
+                    }
+                    _ => return known.insert(jid.into_bare()),
+                },
+            };
+            self.report.lose(format!("{} in {room}", one.jid), why);
+            false
+        });
+    }
+
+    /// The affiliations by room ID.
+    fn affiliations(&mut self) -> HashMap<String, Vec<Affiliated>> {
+        let mut all = HashMap::<String, Vec<Affiliated>>::new();
+        for mut row in self.take("ofmucaffiliation") {
+            let affiliation = match row.number("affiliation") {
+                Some(10) => Affiliation::Owner,
+                Some(20) => Affiliation::Admin,
+                Some(30) => Affiliation::Member,
+                Some(40) => Affiliation::Outcast,
+                _ => continue,
+            };
+            let (jid, nickname) = (row.take("jid").unwrap_or_default(), None);
+            let room = all.entry(row.name("roomid").to_owned()).or_default();
+            room.push(Affiliated {
+                jid,
+                affiliation,
+                nickname,
+            });
+        }
+        for mut row in self.take("ofmucmember") {
+            if WRITTEN.iter().any(|column| !row.name(column).is_empty()) {
+                let why = "the room registration form of a member is not imported";
+                self.report.lose(row.name("jid"), why);
+            }
+            let (jid, nickname) = (row.take("jid").unwrap_or_default(), row.take("nickname"));
+            let affiliation = Affiliation::Member;
+            let room = all.entry(row.name("roomid").to_owned()).or_default();
+            room.push(Affiliated {
+                jid,
+                affiliation,
+                nickname,
+            });
+        }
+        for room in all.values_mut() {
+            let rank = |one: &Affiliated| {
+                Affiliation::ALL
+                    .iter()
+                    .position(|known| *known == one.affiliation)
+            };
+            room.sort_by_key(rank);
+        }
+        all
+    }
+}
+
+/// Truncates strings that are too long, and returns whether there were any.
+fn shorten(room: &mut Room) -> bool {
+    let is_long = |text: &str| text.chars().nth(ROOM_TEXT_MAX).is_some();
+    let settings = &mut room.settings;
+    let mut was_long = false;
+    for text in [&mut settings.natural_name, &mut settings.description] {
+        if let Some(text) = text.as_mut().filter(|text| is_long(text)) {
+            *text = fitting(text, ROOM_TEXT_MAX).into();
+            was_long = true;
+        }
+    }
+    if let Some(subject) = room.subject.as_mut().filter(|one| is_long(&one.text)) {
+        subject.text = fitting(&subject.text, ROOM_TEXT_MAX);
+        was_long = true;
+    }
+    was_long
+}
+
+fn settings(row: &Row) -> Settings {
+    let text = |column| row.text(column).map(Box::from);
+    let broadcast = row.number("rolestobroadcast").unwrap_or(7);
+    let roles = [
+        (4, Role::Moderator),
+        (2, Role::Participant),
+        (1, Role::Visitor),
+    ];
+    let roles = roles.into_iter().filter(|(bit, _)| broadcast & bit != 0);
+    let password = row.text("roompassword").filter(|text| !text.is_empty());
+    Settings {
+        natural_name: text("naturalname"),
+        description: text("description"),
+        password: password.map(Password::new),
+        max_users: row
+            .number("maxusers")
+            .and_then(|most| u32::try_from(most).ok())
+            .unwrap_or(0),
+        persistent: true,
+        public: row.is_set("publicroom"),
+        registration_enabled: row.is_set("canregister"),
+        can_anyone_discover_jid: row.is_set("candiscoverjid"),
+        can_occupants_change_subject: row.is_set("canchangesubject"),
+        can_occupants_invite: row.is_set("caninvite"),
+        can_change_nickname: row.is_set("canchangenick"),
+        log_enabled: row.is_set("logenabled"),
+        login_restricted_to_nickname: row.is_set("usereservednick"),
+        members_only: row.is_set("membersonly"),
+        moderated: row.is_set("moderated"),
+        broadcast: roles.map(|(_, role)| role).collect(),
+        allow_pm: match row.number("allowpm") {
+            Some(1) => AllowPm::Participants,
+            Some(2) => AllowPm::Moderators,
+            Some(3) => AllowPm::None,
+            _ => AllowPm::Anyone,
+        },
+    }
+}
+
+/// Newer Openfire versions store the whole subject stanza, older ones only its text.
+fn subject(text: &str) -> Option<Subject> {
+    if text.is_empty() {
+        return None;
+    }
+    let message = Element::stored(text.trim()).ok();
+    let Some(message) = message.filter(|one| one.name() == "message") else {
+        let text = text.to_owned();
+        return Some(Subject {
+            text,
+            at: None,
+            by: None,
+        });
+    };
+    let subject = message.children().find(|child| child.name() == "subject")?;
+    let stamp = message
+        .child("delay", ns::DELAY)
+        .and_then(|delay| delay.attr("stamp"));
+    let at = stamp.and_then(|stamp| DateTime::parse_from_rfc3339(stamp).ok());
+    let by = message.attr("from").and_then(|from| from.split_once('/'));
+    Some(Subject {
+        text: subject.text().into_owned(),
+        at: at.map(|at| Timestamp(at.timestamp_millis())),
+        by: by.map(|(_, nick)| nick.to_owned()),
+    })
+}

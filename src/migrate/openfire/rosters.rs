@@ -1,0 +1,144 @@
+//! Converts rosters and pending subscription requests.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_service::import::check;
+use hearth_service::import::line::{Contact, Line, Roster};
+use hearth_service::rosters::NICKNAME_MAX;
+use hearth_state::rosters::Subscription;
+
+use super::Openfire;
+use crate::row::{Row, fitting};
+
+/// The rows of `ofRoster` and `ofRosterGroups`, in compact form because there may be millions.
+#[derive(Default)]
+pub struct Contacts {
+    /// Entries by the owner's username as stored.
+    lists: BTreeMap<String, Vec<(i64, Entry)>>,
+    /// The rank and name of each roster group, by roster item id.
+    groups: HashMap<i64, Vec<(i64, String)>>,
+}
+
+enum Entry {
+    Contact(Contact),
+    Request(String, String),
+}
+
+impl Contacts {
+    pub fn note(&mut self, mut row: Row) {
+        let number = |column| row.number(column).unwrap_or(-1);
+        let (id, sub) = (number("rosterid"), number("sub"));
+        let (asks, is_asked) = (number("ask") == 0, number("recv") == 1);
+        let subscription = match sub {
+            0 => Subscription::None,
+            1 => Subscription::To,
+            2 => Subscription::From,
+            3 => Subscription::Both,
+            _ => return, // the item was removed
+        };
+        let owner = row.take("username").unwrap_or_default();
+        let jid = row.take("jid").unwrap_or_default();
+        let list = self.lists.entry(owner).or_default();
+        if is_asked && !subscription.is_seen() {
+            let stanza = row.take("stanza").unwrap_or_default();
+            list.push((id, Entry::Request(jid.clone(), stanza)));
+            if !asks && subscription == Subscription::None {
+                return; // only a pending request, not a roster item
+            }
+        }
+        let contact = Contact {
+            jid,
+            nickname: row.text("nick").map(|nick| fitting(nick, NICKNAME_MAX)),
+            groups: Vec::new(),
+            subscription,
+            asked: asks,
+            approved: false,
+        };
+        list.push((id, Entry::Contact(contact)));
+    }
+
+    pub fn note_group(&mut self, row: &Row) {
+        let (id, rank) = (row.number("rosterid"), row.number("rank"));
+        let group = row.text("groupname");
+        if let (Some(id), Some(group)) = (id, group.map(|name| fitting(name, NICKNAME_MAX))) {
+            let groups = self.groups.entry(id).or_default();
+            groups.push((rank.unwrap_or_default(), group));
+        }
+    }
+}
+
+impl Openfire {
+    pub(super) fn settle_contacts(&mut self, domain: &Domain) {
+        let Contacts { lists, mut groups } = std::mem::take(&mut self.contacts);
+        let mut rosters = BTreeMap::<Localpart, Roster>::new();
+        for (owner, entries) in lists {
+            let Some(name) = self.owner(&owner, "contacts") else {
+                continue;
+            };
+            let roster = rosters.entry(name.clone()).or_insert_with(|| Roster {
+                username: name.to_string(),
+                ..Roster::default()
+            });
+            for (id, entry) in entries {
+                match entry {
+                    Entry::Request(from, stanza) => roster.requests.push((from, stanza)),
+                    Entry::Contact(mut contact) => {
+                        let mut own = groups.remove(&id).unwrap_or_default();
+                        own.sort();
+                        contact.groups = own.into_iter().map(|(_, group)| group).collect();
+                        roster.contacts.push(contact);
+                    }
+                }
+            }
+        }
+        for (name, mut roster) in rosters {
+            self.drop_bad_contacts(&name, &mut roster, domain);
+            if let Err(why) = check::roster(roster.clone()) {
+                self.report.lose(
+                    name.to_string(),
+                    format!("the roster cannot be imported: {why}"),
+                );
+                continue;
+            }
+            self.report.count("contacts", roster.contacts.len() as u64);
+            self.report
+                .count("requests of contacts", roster.requests.len() as u64);
+            self.then.push(Line::Roster(roster));
+        }
+    }
+
+    /// Drops invalid and duplicate entries, so that one of them does not fail the whole roster.
+    fn drop_bad_contacts(&mut self, owner: &str, roster: &mut Roster, domain: &Domain) {
+        let report = &mut self.report;
+        let mut known = HashSet::new();
+        roster.contacts.retain(|contact| match BareJid::parse(&contact.jid) {
+            Ok(jid) => {
+                if !known.insert(jid.clone()) {
+                    let contact = format!("{} of {owner}", contact.jid);
+                    report.lose(contact, "a contact that is in the list twice; the first entry is kept");
+                    return false;
+                }
+                let other = jid.domain();
+                let is_near = other == domain.as_str() || other.ends_with(&format!(".{domain}"));
+                if !is_near {
+                    report.lose(jid.to_string(), "a contact on another server, which is unreachable: Hearth does not support federation");
+                }
+                true
+            }
+            Err(_) => {
+                let contact = format!("{} of {owner}", contact.jid);
+                report.lose(contact, "not a valid JID, so the contact is skipped");
+                false
+            }
+        });
+        roster.requests.retain(|(from, _)| {
+            let is_good = BareJid::parse(from).is_ok();
+            if !is_good {
+                let request = format!("{from} to {owner}");
+                report.lose(request, "not a valid JID, so the request is skipped");
+            }
+            is_good
+        });
+    }
+}

@@ -1,0 +1,82 @@
+//! Imports chat (MUC) services and the rules for who may create rooms.
+
+use std::collections::HashMap;
+
+use hearth_base::jid::Domain;
+use hearth_service::import::check;
+use hearth_service::import::line::{ChatService, Line, Property};
+
+use super::Openfire;
+use crate::Part;
+
+/// The only service of Openfire versions that did not support several.
+const FIRST: &str = "conference";
+/// Per-service settings that apply to all services in Hearth, under the prefix `xmpp.muc.`.
+const SHARED: [&str; 5] = [
+    "create.anyone",
+    "create.jid",
+    "create.all-registered",
+    "sysadmin.jid",
+    "room.retireOnDeletion",
+];
+
+/// Service names by service ID.
+pub struct Services(HashMap<String, String>);
+
+impl Services {
+    pub fn name(&self, id: &str) -> &str {
+        self.0.get(id).map_or(FIRST, String::as_str)
+    }
+}
+
+impl Openfire {
+    pub(super) fn settle_services(&mut self, domain: &Domain) -> Services {
+        let rows = self.take("ofmucservice");
+        let first = rows.first().map(|row| row.name("serviceid").to_owned());
+        let mut services = HashMap::new();
+        for mut row in rows {
+            let id = row.name("serviceid").to_owned();
+            let service = ChatService {
+                name: row.take("subdomain").unwrap_or_default(),
+                description: row.take("description"),
+                hidden: row.is_set("ishidden"),
+            };
+            services.insert(id, service.name.clone());
+            match check::service(service.clone(), domain) {
+                Ok((address, _)) => {
+                    self.messages.services.insert(address.to_string());
+                    self.first.push(Line::Service(service));
+                }
+                Err(why) => self.report.lose(service.name, why.to_string()),
+            }
+        }
+        let services = Services(services);
+        self.heed(Part::Settings);
+        self.settle_service_settings(&services, first.as_deref());
+        self.heed(Part::Rooms);
+        services
+    }
+
+    fn settle_service_settings(&mut self, services: &Services, first: Option<&str>) {
+        for mut row in self.take("ofmucserviceprop") {
+            let (name, id) = (row.name("name").to_owned(), row.name("serviceid"));
+            if SHARED.contains(&name.as_str()) && first == Some(id) {
+                self.last.push(Line::Property(Property {
+                    key: format!("xmpp.muc.{name}"),
+                    value: row.take("propvalue").unwrap_or_default(),
+                    replaces: false,
+                }));
+                self.report.count("properties", 1);
+                continue;
+            }
+            let what = format!("{name} of {}", services.name(id));
+            if SHARED.contains(&name.as_str()) {
+                let why = "all chat services in Hearth follow the rules of Openfire's first service for who creates and administers rooms";
+                self.report.decide(what, why);
+                continue;
+            }
+            let why = "a setting of one chat service is not imported: in Hearth all services share their settings";
+            self.report.lose(what, why);
+        }
+    }
+}

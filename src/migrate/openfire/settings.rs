@@ -1,0 +1,265 @@
+//! Imports system properties, and reports those that affect a migration.
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_base::userref::user_reference;
+use hearth_service::import::line::{Directory, Line, Property};
+use hearth_service::properties::{LDAP_ADMIN_PASSWORD, LDAP_GROUP_NAME, LDAP_VCARD};
+use hearth_state::properties::{ADMIN_GROUP, ADMINS, KEY_MAX, VALUE_MAX};
+
+use super::Openfire;
+use crate::Part;
+use crate::passwords::Opener;
+use crate::report::Remedy;
+use crate::row::Row;
+
+/// Prefixes of properties that only concern Openfire's internals.
+const OWN: [&str; 26] = [
+    "passwordKey",
+    "adminConsole",
+    "admin",
+    "cache",
+    "clustering",
+    "connectionProvider",
+    "database",
+    "hybridAuthProvider",
+    "hybridGroupProvider",
+    "hybridUserProvider",
+    "jdbcAuthProvider",
+    "jdbcGroupProvider",
+    "jdbcProvider",
+    "jdbcUserProvider",
+    "locale",
+    "log",
+    "plugin",
+    "provider",
+    "rss",
+    "setup",
+    "update",
+    "user",
+    "xmpp.domain",
+    "xmpp.fqdn",
+    "xmpp.muc.masterkey",
+    "sasl.scram-sha-1.server-secret",
+];
+/// The properties that control access to the REST API.
+pub const ACCESS: [&str; 4] = [
+    "plugin.restapi.secret",
+    "plugin.restapi.httpAuth",
+    "plugin.restapi.allowedIPs",
+    "plugin.restapi.enabled",
+];
+/// The prefix of the LDAP properties.
+const DIRECTORY: &str = "ldap.";
+/// Client features that Hearth lacks: the property prefix, the feature, and the consequence.
+const CLIENTS: [(&str, &str, &str); 5] = [
+    (
+        "xmpp.httpbind.",
+        "BOSH",
+        "clients in browsers that use it (ports 7070 and 7443) need the WebSocket instead",
+    ),
+    (
+        "httpbind.",
+        "BOSH",
+        "clients in browsers that use it (ports 7070 and 7443) need the WebSocket instead",
+    ),
+    (
+        "plugin.httpfileupload.",
+        "files that users have uploaded",
+        "stay behind, and so does the service for it",
+    ),
+    ("plugin.pade.", "meetings of the plugin Pade", "stay behind"),
+    ("plugin.ofmeet.", "meetings of the plugin", "stay behind"),
+];
+/// The legacy list of administrators, with local usernames instead of JIDs.
+const OLD_ADMINS: &str = "admin.authorizedUsernames";
+
+fn is_own(name: &str) -> bool {
+    OWN.iter().any(|own| {
+        let rest = name.strip_prefix(own);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.') || rest.starts_with('\''))
+    })
+}
+
+impl Openfire {
+    pub(super) fn settle_settings(&mut self, domain: &Domain) {
+        self.warn(domain);
+        self.heed(Part::Settings);
+        self.find_admins(domain);
+        self.report_unsupported();
+        self.settle_registration_defaults();
+        let opener = Opener::of_properties(self.options.security.as_ref());
+        let (mut has_secret, mut count) = (false, 0);
+        let mut directory = Directory::default();
+        let is_in_directory = self.is_in_directory();
+        let admin_group = self.admin_group().map(str::to_owned);
+        // Copied rather than taken, because later steps of the import read some of them.
+        for mut row in self.rows("ofproperty").to_vec() {
+            let key = row.take("name").unwrap_or_default();
+            let is_access = ACCESS.contains(&key.as_str());
+            has_secret |= key == ACCESS[0];
+            if (is_access && !self.options.api_access) || (is_own(&key) && !is_access) {
+                continue;
+            }
+            if key.starts_with(DIRECTORY) && !self.used_directory_setting(&key) {
+                continue;
+            }
+            let Some(value) = value(row, &opener) else {
+                self.report
+                    .lose(key, "is an encrypted property that cannot be read");
+                continue;
+            };
+            if key.chars().count() > KEY_MAX || value.chars().count() > VALUE_MAX {
+                self.report.lose(key, "is a property that is too long");
+                continue;
+            }
+            self.report_invalid(&key, &value);
+            count += 1;
+            let replaces = is_access;
+            let property = Property {
+                key,
+                value,
+                replaces,
+            };
+            match property.key.starts_with(DIRECTORY) {
+                true => directory.settings.push(property),
+                false => self.last.push(Line::Property(property)),
+            }
+        }
+        self.report.count("properties", count);
+        self.heed(Part::Users);
+        if is_in_directory {
+            self.settle_directory(directory, admin_group);
+        }
+        self.report.heed(true);
+        if has_secret && !self.options.api_access {
+            let why = "API clients need the new secret; with --api-access, or its checkbox in the console, they can keep the old one";
+            self.report.lose("the REST API", why);
+        }
+    }
+
+    /// Whether Openfire acted on this `ldap.*` property. Its setup stores them all.
+    pub(super) fn used_directory_setting(&self, key: &str) -> bool {
+        let is_used = match key {
+            _ if key == LDAP_VCARD.key => self.uses_directory("vcard"),
+            _ if key == LDAP_GROUP_NAME.key => self.uses_directory("group"),
+            _ => true,
+        };
+        is_used && self.is_in_directory()
+    }
+
+    /// Puts the LDAP settings first: directory users must exist before their data is imported.
+    fn settle_directory(&mut self, mut directory: Directory, admin_group: Option<String>) {
+        self.report_directory_tls();
+        if !self.uses_directory("group") {
+            // An empty value turns off the synchronization of groups.
+            directory.settings.push(Property {
+                key: LDAP_GROUP_NAME.key.to_owned(),
+                value: String::new(),
+                replaces: false,
+            });
+        }
+        let mut set = directory.settings.iter();
+        if !set.any(|property| property.key == LDAP_ADMIN_PASSWORD.key) {
+            let why = "is not in the dump, or cannot be read: name Openfire's file conf/security.xml with --security-xml, or set this property in Hearth before the import (--check does not see it there)";
+            let remedy = Remedy {
+                key: LDAP_ADMIN_PASSWORD.key,
+                accepts: |password| !password.is_empty(),
+            };
+            self.report
+                .decide_unless(remedy, "ldap.adminPassword of the LDAP directory", why);
+        }
+        self.first.insert(0, Line::Directory(directory));
+        // Only the directory knows the members of that group.
+        if let Some(value) = admin_group {
+            let (key, replaces) = (ADMIN_GROUP.to_owned(), false);
+            self.last.push(Line::Property(Property {
+                key,
+                value,
+                replaces,
+            }));
+        }
+    }
+
+    fn find_admins(&mut self, domain: &Domain) {
+        let lists = [ADMINS, OLD_ADMINS].map(|name| self.property(name).unwrap_or_default());
+        let lists = lists.iter().filter(|_| self.uses_database("admin"));
+        let listed = lists.flat_map(|list| list.split(','));
+        let mut admins: Vec<String> = listed.map(str::trim).map(str::to_owned).collect();
+        if let Some(name) = self.admin_group() {
+            let group = self.then.iter().find_map(|line| match line {
+                Line::Group(group) if group.name == name => Some(group),
+                _ => None,
+            });
+            let people = group
+                .into_iter()
+                .flat_map(|group| group.admins.iter().chain(&group.members));
+            admins.extend(people.cloned());
+        }
+        let jids = admins
+            .iter()
+            .filter_map(|admin| user_reference(admin, domain).ok());
+        // A future account must not inherit the permissions of a deleted user of the same name.
+        let is_here = |jid: &BareJid| {
+            let name = jid.local_user(domain);
+            name.is_some_and(|name| self.is_known(&name))
+        };
+        let (here, others): (Vec<_>, Vec<_>) = jids.partition(is_here);
+        for other in others {
+            let why = "was an administrator, and has no account here";
+            self.report.lose(other.to_string(), why);
+        }
+        let mut jids: Vec<String> = here.iter().map(ToString::to_string).collect();
+        jids.sort();
+        jids.dedup();
+        if !jids.is_empty() {
+            if !jids.contains(&format!("admin@{domain}")) {
+                let why = "is no administrator of Openfire, and so not of this cluster";
+                self.report.lose("admin", why);
+            }
+            self.report.count("administrators", jids.len() as u64);
+            let (key, value) = (ADMINS.to_owned(), jids.join(","));
+            self.last.push(Line::Property(Property {
+                key,
+                value,
+                replaces: false,
+            }));
+        }
+    }
+
+    /// Reports features that Openfire used and Hearth lacks, as far as the dump shows them.
+    fn warn(&mut self, domain: &Domain) {
+        self.warn_of_providers(domain);
+        for row in self.take("ofextcomponentconf") {
+            let name = format!("{}.{domain}", row.name("subdomain"));
+            self.report.lose(name, "a component; Hearth has none");
+        }
+        for row in self.take("ofremoteserverconf") {
+            let why = "a remote server; Hearth does not federate";
+            self.report.lose(row.name("xmppdomain"), why);
+        }
+        for row in self.take("ofbookmark") {
+            let why = "a server-provided bookmark of an Openfire plugin; in Hearth users only have their own";
+            self.report.lose(row.name("bookmarkname"), why);
+        }
+        if let Some(entries) = self.report.counts.remove("entries of the audit log") {
+            let why = "stay in the dump, which should be kept: entries cannot be imported into Hearth's audit log";
+            self.report
+                .lose(format!("{entries} entries of the audit log"), why);
+        }
+        for (start, what, why) in CLIENTS {
+            let mut rows = self.rows("ofproperty").iter();
+            if rows.any(|row| row.name("name").starts_with(start)) {
+                self.report.lose(what, why);
+            }
+        }
+    }
+}
+
+/// The value in clear text.
+pub(super) fn value(mut row: Row, opener: &Opener) -> Option<String> {
+    let value = row.take("propvalue").unwrap_or_default();
+    match row.is_set("encrypted") {
+        true => opener.open(&value),
+        false => Some(value),
+    }
+}

@@ -1,0 +1,299 @@
+//! Data found in real Openfire databases is either imported or listed in the report.
+
+use std::io::Write;
+
+use hearth_service::import::line::{Line, Property};
+
+use crate::{Dump, Options};
+
+/// The first line of each table names its columns.
+const TABLES: [(&str, &str); 8] = [
+    ("ofversion", "name, version\nopenfire\t38"),
+    (
+        "ofproperty",
+        "name, propvalue\nxmpp.domain\texample.org\nadmin.authorizedJIDs\tann@example.org, gone@example.org",
+    ),
+    ("ofuser", "username, plainpassword\nadmin\tx\nAnn\tx"),
+    ("ofmucservice", "serviceid, subdomain\n1\tconference"),
+    (
+        "ofmucroom",
+        "serviceid, roomid, name, subject\n1\t1\tlobby\t",
+    ),
+    (
+        "ofmucaffiliation",
+        "roomid, jid, affiliation\n1\tgone@example.org\t10",
+    ),
+    (
+        "ofmucconversationlog",
+        "roomid, sender, nickname, logtime, body, stanza\n\
+         1\tann@example.org/a\tAnn\t001\tdamaged\t<message><body>dama\n\
+         1\tann@example.org/a\tAnn\t002\tempty & plain\t\n\
+         9\tann@example.org/a\tAnn\t003\tno room\t",
+    ),
+    (
+        "ofoffline",
+        "username, creationdate, stanza\n\
+         ann\t004\t<message><body>waits</body></message>\n\
+         ann\t005\t<message><body>cut\n\
+         gone\t006\t<message><body>for nobody</body></message>",
+    ),
+];
+
+fn read() -> (String, Vec<Line>) {
+    read_with(&[])
+}
+
+/// Like [`read`], with additional rows or tables.
+fn read_with(more: &[(&str, &str)]) -> (String, Vec<Line>) {
+    let mut tables: Vec<(&str, String)> = TABLES
+        .iter()
+        .map(|(table, text)| (*table, (*text).to_owned()))
+        .collect();
+    for (table, text) in more {
+        match tables.iter_mut().find(|(name, _)| name == table) {
+            Some((_, rows)) => *rows += &format!("\n{text}"),
+            None => tables.push((table, (*text).to_owned())),
+        }
+    }
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    for (table, text) in tables {
+        let (columns, rows) = text.split_once('\n').unwrap();
+        let copy = format!("COPY public.{table} ({columns}) FROM stdin;\n{rows}\n\\.\n");
+        file.write_all(copy.as_bytes()).unwrap();
+    }
+    let dump = Dump::read(file.path(), Options::default(), &|file| Box::new(file)).unwrap();
+    let (report, mut lines) = (dump.report.to_string(), Vec::new());
+    let mut take = |line| {
+        lines.push(line);
+        Ok(())
+    };
+    dump.give(&|file| Box::new(file), &mut take).unwrap();
+    (report, lines)
+}
+
+fn named(report: &str, texts: &[&str]) {
+    for text in texts {
+        assert!(report.contains(text), "{text}: {report}");
+    }
+}
+
+#[test]
+fn a_message_keeps_its_text_if_its_stanza_is_damaged() {
+    let (report, lines) = read();
+    let messages = lines.iter().filter_map(|line| match line {
+        Line::Message(message) => Some((message.at.0, message.stanza.as_str())),
+        _ => None,
+    });
+    let said = |text| format!("<message type='groupchat'><body>{text}</body></message>");
+    let (damaged, empty) = (said("damaged"), said("empty &amp; plain"));
+    let waiting = "<message><body>waits</body></message>";
+    let expected = [(1, damaged.as_str()), (2, &empty), (4, waiting)];
+    let messages: Vec<_> = messages.filter(|(at, _)| *at < 6).collect();
+    assert_eq!(messages, expected);
+    named(
+        &report,
+        &[
+            "1 messages that wait\n",
+            "2 messages of the past\n",
+            "1 messages: were sent in rooms that no longer exist",
+            "1 messages: are damaged",
+            "gone: has offline messages, but no account",
+        ],
+    );
+}
+
+#[test]
+fn only_those_administer_who_did_and_are_still_there() {
+    let (report, lines) = read();
+    let admins = lines.iter().find_map(|line| match line {
+        Line::Property(Property { key, value, .. }) if key == "admin.authorizedJIDs" => Some(value),
+        _ => None,
+    });
+    assert_eq!(admins.map(String::as_str), Some("ann@example.org"));
+    assert!(report.contains("admin: is no administrator"), "{report}");
+}
+
+#[test]
+fn accounts_in_ldap_come_with_the_settings_of_their_directory() {
+    let ldap = "provider.user.className\torg.example.LdapUserProvider\nldap.host\tdc1.corp.example";
+    let (report, lines) = read_with(&[("ofproperty", ldap)]);
+    let settings = match lines.first() {
+        Some(Line::Directory(directory)) => directory.settings.as_slice(),
+        _ => &[],
+    };
+    let settings: Vec<_> = settings
+        .iter()
+        .map(|one| (&*one.key, &*one.value))
+        .collect();
+    let expected = [
+        ("ldap.host", "dc1.corp.example"),
+        ("ldap.groupNameField", ""),
+    ];
+    assert_eq!(settings, expected);
+    assert!(report.contains("ldap.adminPassword"), "{report}");
+}
+
+#[test]
+fn accounts_of_the_database_and_of_a_directory_come_together() {
+    let hybrid = |second: &str| {
+        let properties = format!(
+            "provider.user.className\torg.example.HybridUserProvider\n\
+             hybridUserProvider.primaryProvider.className\torg.example.DefaultUserProvider\n\
+             hybridUserProvider.secondaryProvider.className\torg.example.{second}\n\
+             ldap.host\tdc1.corp.example"
+        );
+        read_with(&[("ofproperty", &properties)])
+    };
+    let (report, lines) = hybrid("LdapUserProvider");
+    assert!(matches!(lines.first(), Some(Line::Directory(_))));
+    assert!(report.contains("2 accounts") && !report.contains("elsewhere"));
+    let (report, _) = hybrid("JDBCUserProvider");
+    named(
+        &report,
+        &["accounts: some of example.org", "(JDBCUserProvider)"],
+    );
+}
+
+#[test]
+fn one_bad_value_keeps_nothing_else_away() {
+    let long = format!("1\t2\tdev\t{}", "y".repeat(5000));
+    let (report, lines) = read_with(&[
+        ("ofmucroom", &long),
+        ("ofmucroom", "1\t3\tLobby\t"),
+        ("ofmucroom", "1\t4\tno spaces\t"),
+        ("ofgroup", "groupname\nsales"),
+        (
+            "ofgroupuser",
+            "groupname, username, administrator\nsales\tann\t0\nsales\tAnn\t1",
+        ),
+        (
+            "ofroster",
+            "rosterid, username, jid, sub\n1\tann\tbob@example.org\t3\n2\tann\tBob@example.org/x\t1",
+        ),
+        (
+            "ofvcard",
+            "username, vcard\nann\t<vCard><FN>Ann</FN></vCard>",
+        ),
+        ("ofpubsubnode", "serviceid, nodeid, leaf\npubsub\tnews\t1"),
+        (
+            "ofpubsubitem",
+            "serviceid, nodeid, id, payload\npubsub\tnews\t\t<a/>\npubsub\tnews\t1\t<a/>",
+        ),
+    ]);
+    named(
+        &report,
+        &[
+            "Lobby@conference: differs from another room",
+            "no spaces@conference: not a legal name",
+            "Bob@example.org/x of ann: a contact that is in the list twice",
+            "news of pubsub: an item without a name",
+        ],
+    );
+    for line in &lines {
+        match line {
+            Line::Room(room) => {
+                let subject = room.subject.as_ref().map_or(0, |one| one.text.len());
+                assert_eq!(subject, if room.name.room == "dev" { 4000 } else { 0 });
+            }
+            Line::Group(group) => {
+                assert_eq!((group.admins.len(), group.members.len()), (1, 0));
+            }
+            Line::Roster(roster) => assert_eq!(roster.contacts.len(), 1),
+            Line::Vcard(vcard) => assert!(vcard.xml.contains("vcard-temp")),
+            Line::Node(node) => assert_eq!(node.items.len(), 1),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn a_room_comes_before_its_picture() {
+    let photo = "<PHOTO><BINVAL>R0lGODlh</BINVAL></PHOTO>";
+    let vcards = format!(
+        "username, vcard\nlobby@conference.example.org\t<vCard xmlns='vcard-temp'>{photo}</vCard>\n\
+         gone@conference.example.org\t<vCard xmlns='vcard-temp'/>"
+    );
+    let (report, lines) = read_with(&[("ofvcard", &vcards)]);
+    named(
+        &report,
+        &[
+            "1 vCards of rooms\n",
+            "vCards of 1 rooms: these rooms are gone",
+        ],
+    );
+    let place = |is_it: fn(&Line) -> bool| lines.iter().position(is_it);
+    let room = place(|line| matches!(line, Line::Room(_)));
+    let vcard = place(|line| match line {
+        Line::RoomVcard(vcard) => vcard.room.room == "lobby" && vcard.xml.contains("R0lGODlh"),
+        _ => false,
+    });
+    assert!(room.is_some() && room < vcard, "{lines:?}");
+}
+
+#[test]
+fn whatever_stays_behind_is_named() {
+    let (report, lines) = read_with(&[
+        (
+            "ofmucserviceprop",
+            "serviceid, name, propvalue\n1\tcreate.anyone\ttrue\n1\thistory.type\tall",
+        ),
+        ("ofgroup", "groupname\nsales"),
+        ("ofgroupprop", "groupname, name, propvalue\nsales\tfloor\t3"),
+        ("ofsipuser", "username, sipusername\nann\t100"),
+        (
+            "ofprivacylist",
+            "username, name, isdefault, list\nann\thidden\t0\t<list><item order='1'/></list>\nann\tcut\t1\t<list",
+        ),
+        ("ofuserprop", "username, name, propvalue\ngone\ta\tb"),
+        (
+            "ofvcard",
+            "username, vcard\ngone\t<vCard xmlns='vcard-temp'/>",
+        ),
+        (
+            "ofmucconversationlog",
+            "1\tann@example.org/a\tAnn\t000\tat no time\t",
+        ),
+        ("ofpubsubnode", "serviceid, nodeid, leaf\npubsub\tall\t0"),
+    ]);
+    named(
+        &report,
+        &[
+            "history.type of conference: a setting",
+            "floor of sales: a property of a group",
+            "ofsipuser (1 rows): a table",
+            "ann (cut): a privacy list is not imported",
+            "ann (hidden): an item of a privacy list is skipped",
+            "gone: properties of an account",
+            "gone: has a vCard, but no account",
+            "1 messages: have no timestamp",
+            "all of pubsub: a collection of nodes",
+        ],
+    );
+    let is_restricted = |line: &Line| match line {
+        Line::Property(one) => one.key == "xmpp.muc.create.anyone" && one.value == "true",
+        _ => false,
+    };
+    assert!(lines.iter().any(is_restricted));
+}
+
+#[test]
+fn what_contacts_can_read_is_no_private_storage_whoever_published_it() {
+    let nodes = "serviceid, nodeid, leaf, accessmodel\n\
+        ann@example.org\turn:keys\t1\tpresence\n\
+        ann@example.org\turn:notes\t1\twhitelist";
+    let items = "serviceid, nodeid, id, jid, payload\n\
+        ann@example.org\turn:keys\tcurrent\tann@example.org\t<keys xmlns=\"urn:keys\"/>\n\
+        ann@example.org\turn:notes\tcurrent\tann@example.org\t<notes xmlns=\"urn:notes\"/>";
+    let (_, lines) = read_with(&[("ofpubsubnode", nodes), ("ofpubsubitem", items)]);
+    let published = lines.iter().filter_map(|line| match line {
+        Line::Node(node) => Some(&*node.name),
+        _ => None,
+    });
+    assert_eq!(published.collect::<Vec<_>>(), ["urn:keys"]);
+    let stored = lines.iter().filter_map(|line| match line {
+        Line::Private(document) => Some(&*document.xml),
+        _ => None,
+    });
+    let stored: Vec<_> = stored.collect();
+    assert_eq!(stored, ["<notes xmlns=\"urn:notes\"/>"]);
+}

@@ -1,0 +1,242 @@
+//! Openfire settings that change who can log in or what clients can do, and that Hearth does not
+//! honour. Each is reported as a decision.
+
+use std::net::IpAddr;
+
+use hearth_service::import::line::{Line, Property};
+use hearth_service::properties::{ALL, PASSWORD_CHANGE, REGISTRATION};
+
+use super::Openfire;
+use crate::report::Remedy;
+
+/// The values of a setting that make a difference.
+#[derive(Clone, Copy)]
+enum When {
+    Set,
+    Is(&'static str),
+    IsNot(&'static str),
+}
+
+use When::{Is, IsNot, Set};
+
+const ON: When = Is("true");
+const OFF: When = Is("false");
+
+const MECHANISMS: &str = "Hearth offers PLAIN and SCRAM whatever this says, and has no Kerberos (GSSAPI) single sign-on: every user needs a password";
+const ADDRESSES: &str = "Hearth does not restrict logins by IP address: use a firewall";
+const LISTENERS: &str = "Hearth's listeners are configured in the [xmpp] section of hearth.toml";
+const OFFLINE: &str = "Hearth always stores messages for offline users";
+const FILTERS: &str = "Hearth does not filter messages";
+
+/// A property (with those below it), the values that matter, and what is different in Hearth.
+const UNSUPPORTED: &[(&str, When, &str)] = &[
+    ("sasl.mechs", Set, MECHANISMS),
+    ("sasl.gssapi.config", Set, MECHANISMS),
+    (
+        "xmpp.auth.anonymous",
+        ON,
+        "Hearth has no anonymous login: guests need accounts",
+    ),
+    (
+        "xmpp.auth.iqauth",
+        ON,
+        "Hearth has no non-SASL authentication (XEP-0078)",
+    ),
+    (
+        "xmpp.auth.sharedSecretEnabled",
+        ON,
+        "Hearth has no login with a shared secret",
+    ),
+    (
+        "provider.authorization.classList",
+        Set,
+        "Hearth has no authorization policies: users log in only as themselves",
+    ),
+    ("xmpp.client.login.allowed", Set, ADDRESSES),
+    ("xmpp.client.login.blocked", Set, ADDRESSES),
+    (
+        "xmpp.client.cert.policy",
+        IsNot("disabled"),
+        "Hearth neither requires nor accepts client certificates",
+    ),
+    (
+        "xmpp.client.tls.policy",
+        Is("disabled"),
+        "Hearth requires TLS: check that all clients support it",
+    ),
+    ("xmpp.socket.plain.active", OFF, LISTENERS),
+    ("xmpp.socket.plain.port", IsNot("5222"), LISTENERS),
+    ("xmpp.socket.ssl.active", OFF, LISTENERS),
+    ("xmpp.socket.ssl.port", IsNot("5223"), LISTENERS),
+    (
+        "httpbind.enabled",
+        ON,
+        "Hearth has no BOSH: browser clients must use the WebSocket",
+    ),
+    (
+        "xmpp.server.socket.active",
+        ON,
+        "Hearth does not federate with other servers",
+    ),
+    (
+        "xmpp.component.socket.active",
+        ON,
+        "Hearth accepts no external components",
+    ),
+    (
+        "xmpp.proxy.enabled",
+        ON,
+        "Hearth has no file transfer proxy (XEP-0065): clients must use HTTP upload",
+    ),
+    (
+        "xmpp.client.roster.active",
+        OFF,
+        "users can always edit their rosters in Hearth",
+    ),
+    (
+        "xmpp.privateStorageEnabled",
+        OFF,
+        "private XML storage (XEP-0049) is always on in Hearth",
+    ),
+    ("xmpp.offline.type", Is("bounce"), OFFLINE),
+    ("xmpp.offline.type", Is("drop"), OFFLINE),
+    (
+        "xmpp.audit.active",
+        ON,
+        "Hearth does not write stanzas to audit files",
+    ),
+    (
+        "conversation.messageArchiving",
+        OFF,
+        "Hearth archives messages, for archive_days of hearth.toml",
+    ),
+    (
+        "clients.allowed",
+        IsNot("all"),
+        "Hearth does not restrict which client software can log in",
+    ),
+    ("plugin.contentFilter.patterns.enabled", ON, FILTERS),
+    (
+        "plugin.subscription.type",
+        IsNot("disabled"),
+        "Hearth does not answer subscription requests automatically: use shared groups",
+    ),
+    (
+        "registration.group.enabled",
+        ON,
+        "Hearth does not add new accounts to a group",
+    ),
+    (
+        "ldap.findUsersFromGroupsEnabled",
+        ON,
+        "Hearth lets every user who matches ldap.searchFilter log in, not only group members: add a memberOf condition to that filter",
+    ),
+    (
+        "ldap.override.avatar",
+        ON,
+        "avatars that users uploaded are not imported, and users cannot replace a photo from the directory: to allow that, remove PHOTO from ldap.vcard-mapping",
+    ),
+    (
+        "ldap.autoFollowReferrals",
+        ON,
+        "Hearth does not follow LDAP referrals, so users behind one cannot log in: with Active Directory, use the global catalog (port 3269)",
+    ),
+    (
+        "ldap.autoFollowAliasReferrals",
+        ON,
+        "Hearth does not follow LDAP aliases, so users who are found only through one cannot log in",
+    ),
+    (
+        "ldap.searchFields",
+        Set,
+        "Hearth searches users only by username, name and email",
+    ),
+];
+
+impl When {
+    fn matches(self, value: &str) -> bool {
+        let value = value.trim();
+        match self {
+            _ if value.is_empty() => false,
+            Set => true,
+            Is(expected) => value.eq_ignore_ascii_case(expected),
+            IsNot(harmless) => !value.eq_ignore_ascii_case(harmless),
+        }
+    }
+}
+
+fn is_loopback(host: &str) -> bool {
+    let is_local = |name: &str| {
+        let address = name.trim_matches(['[', ']']).parse::<IpAddr>();
+        name.eq_ignore_ascii_case("localhost") || address.is_ok_and(|address| address.is_loopback())
+    };
+    is_local(host)
+        || host
+            .rsplit_once(':')
+            .is_some_and(|(name, _)| is_local(name))
+}
+
+impl Openfire {
+    /// Whether the property, or an element of it if it is a list, has such a value.
+    fn has_setting(&self, key: &str, when: When) -> bool {
+        self.rows("ofproperty").iter().any(|row| {
+            let rest = row.name("name").strip_prefix(key);
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+                && when.matches(row.name("propvalue"))
+        })
+    }
+
+    pub(super) fn report_unsupported(&mut self) {
+        for (key, when, why) in UNSUPPORTED {
+            let was_used = !key.starts_with("ldap.") || self.used_directory_setting(key);
+            if was_used && self.has_setting(key, *when) {
+                self.report.decide(*key, *why);
+            }
+        }
+    }
+
+    /// Two properties default to on in Openfire and to off in Hearth, and a dump has no defaults.
+    /// Users can go on changing their passwords, but an import never opens registration.
+    pub(super) fn settle_registration_defaults(&mut self) {
+        if self.property(PASSWORD_CHANGE.key).is_none() && self.uses_database("auth") {
+            self.report.count("properties", 1);
+            self.last.push(Line::Property(Property {
+                key: PASSWORD_CHANGE.key.to_owned(),
+                value: true.to_string(),
+                replaces: false,
+            }));
+        }
+        if self.property(REGISTRATION.key).is_none() && self.uses_database("user") {
+            let why = "on by default in Openfire, but off in Hearth: set it to true if clients should still register accounts";
+            self.report.lose(REGISTRATION.key, why);
+        }
+    }
+
+    /// Reports a value that the cluster will refuse.
+    pub(super) fn report_invalid(&mut self, key: &str, value: &str) {
+        let declared = ALL.iter().find(|property| property.key() == key);
+        if let Some(Err(expected)) = declared.map(|property| property.validate(value)) {
+            let why = format!("Hearth refuses the value in the dump: it must be {expected}");
+            self.report.decide(key, why);
+        }
+    }
+
+    /// Hearth is stricter than Openfire about the connection to the directory.
+    pub(super) fn report_directory_tls(&mut self) {
+        let is_plain = self.has_setting("ldap.sslEnabled", OFF)
+            && !self.has_setting("ldap.startTlsEnabled", ON);
+        let hosts = self.property("ldap.host").unwrap_or_default();
+        let mut hosts = hosts.split([',', ' ']).filter(|host| !host.is_empty());
+        if !is_plain {
+            let why = "Hearth verifies the LDAP server's certificate: if a private CA issued it, ca in the [directory] section of hearth.toml must name that CA";
+            self.report.lose("TLS to the directory", why);
+        } else if !hosts.all(is_loopback) {
+            let why = "Hearth refuses LDAP without TLS: set ldap.startTlsEnabled to true in Hearth before the import (--check does not see it there)";
+            let remedy = Remedy {
+                key: "ldap.startTlsEnabled",
+                accepts: |value| value.eq_ignore_ascii_case("true"),
+            };
+            self.report.decide_unless(remedy, "ldap.sslEnabled", why);
+        }
+    }
+}

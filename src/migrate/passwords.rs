@@ -1,0 +1,285 @@
+//! Migrates Openfire's passwords. Some are encrypted with a key that is stored in its properties,
+//! and can be decrypted.
+//!
+//! The upgraded SCRAM credentials are derived here, so the nodes of the cluster never see a
+//! password and only have to store the credentials.
+
+use std::thread;
+
+use blowfish::Blowfish;
+use cbc::Decryptor;
+use cbc::cipher::generic_array::GenericArray;
+use cbc::cipher::{BlockDecryptMut, KeyIvInit};
+use data_encoding::{BASE64, HEXLOWER_PERMISSIVE};
+use hearth_base::secrets::{Credential, DEFAULT_ITERATIONS, ScramHash, Secret, Verifier};
+use hearth_service::import::line::Account;
+use hearth_xml::Element;
+use sha1::Sha1;
+use sha2::{Digest, Sha256, Sha512};
+
+use super::problem::{Problem, Result};
+
+const BLOCK: usize = 8;
+/// The PBKDF2 iteration count for deriving a key with the salt in `security.xml`.
+const ROUNDS: u32 = 100_000;
+/// The encryption key for properties if `security.xml` specifies none.
+const DEFAULT_KEY: &str = "Blowfish-CBC";
+/// The number of rows tried to find out which of two keys is in use.
+const TRIED: usize = 20;
+
+/// The encryption settings in Openfire's `conf/security.xml`.
+#[derive(Clone, Debug, Default)]
+pub struct SecurityFile {
+    salt: Option<Vec<u8>>,
+    /// The encryption key for properties, itself encrypted.
+    key: Option<Secret>,
+}
+
+impl SecurityFile {
+    /// # Errors
+    /// The text is not a `security.xml`.
+    pub fn parse(text: &str) -> Result<Self> {
+        let wrong = || Problem::new("this is not Openfire's conf/security.xml");
+        // The parser rejects comments, so they are removed first.
+        let mut plain = String::new();
+        let mut rest = text.trim_start_matches('\u{feff}');
+        while let Some((before, comment)) = rest.split_once("<!--") {
+            plain.push_str(before);
+            rest = comment.split_once("-->").ok_or_else(wrong)?.1;
+        }
+        plain.push_str(rest);
+        let root = Element::stored(plain.trim()).map_err(|_| wrong())?;
+        let encrypt = root.child("encrypt", "").ok_or_else(wrong)?;
+        let blowfish = encrypt.child("blowfish", "");
+        let text = |parent: Option<&Element>, name| {
+            let text = parent?.child(name, "")?.text().trim().to_owned();
+            (!text.is_empty()).then_some(text)
+        };
+        let is_salted = text(blowfish, "kdf").is_some_and(|kdf| kdf == "pbkdf2");
+        let salt = text(blowfish, "salt").filter(|_| is_salted);
+        Ok(Self {
+            salt: salt.and_then(|salt| BASE64.decode(salt.as_bytes()).ok()),
+            key: text(encrypt.child("key", ""), "current").map(Secret::new),
+        })
+    }
+}
+
+/// Decrypts values that Openfire has encrypted with Blowfish.
+#[derive(Default)]
+pub struct Opener {
+    /// The candidate keys, most likely first.
+    keys: Vec<Vec<u8>>,
+}
+
+impl Opener {
+    /// New installations derive the key with a salt. Older passwords still use the unsalted key.
+    pub fn new(key: Option<&str>, security: Option<&SecurityFile>) -> Self {
+        let Some(key) = key else {
+            return Self::default();
+        };
+        let salt = security.and_then(|security| security.salt.as_ref());
+        let salted = salt.map(|salt| {
+            pbkdf2::pbkdf2_hmac_array::<Sha512, 32>(key.as_bytes(), salt, ROUNDS).to_vec()
+        });
+        let plain = Sha1::digest(key.as_bytes()).to_vec();
+        Self {
+            keys: [plain].into_iter().chain(salted).collect(),
+        }
+    }
+
+    /// The decryptor for encrypted properties.
+    pub fn of_properties(security: Option<&SecurityFile>) -> Self {
+        let default = Self::new(Some(DEFAULT_KEY), security);
+        let own = security.and_then(|security| security.key.as_ref());
+        let own = own.and_then(|own| default.open(own.expose()));
+        match own {
+            Some(key) => Self::new(Some(&key), security),
+            None => default,
+        }
+    }
+
+    /// Moves to the front the key that decrypts a password to one that matches its SCRAM
+    /// credential.
+    pub fn learn<'r>(&mut self, rows: impl Iterator<Item = (&'r str, &'r Credential)>) {
+        for (text, credential) in rows.take(TRIED) {
+            let opens =
+                |key: &Vec<u8>| decrypt(text, key).is_some_and(|one| fits(credential, &one));
+            if let Some(at) = self.keys.iter().position(opens) {
+                self.keys.swap(0, at);
+                return;
+            }
+        }
+    }
+
+    /// Decrypts with the first key that yields valid padding and valid UTF-16.
+    pub fn open(&self, text: &str) -> Option<String> {
+        self.keys.iter().find_map(|key| decrypt(text, key))
+    }
+}
+
+/// Whether the password matches the credential. Openfire hashes passwords without SASLprep.
+fn fits(credential: &Credential, password: &str) -> bool {
+    let hash = credential.hash();
+    let (salt, rounds) = (credential.salt(), credential.iterations());
+    let salted = match hash {
+        ScramHash::Sha1 => {
+            pbkdf2::pbkdf2_hmac_array::<Sha1, 20>(password.as_bytes(), salt, rounds).to_vec()
+        }
+        ScramHash::Sha256 => {
+            pbkdf2::pbkdf2_hmac_array::<Sha256, 32>(password.as_bytes(), salt, rounds).to_vec()
+        }
+    };
+    hash.digest(&hash.hmac(&salted, b"Client Key")) == credential.stored_key()
+}
+
+/// Decrypts hex text that consists of an initialization vector and the ciphertext.
+fn decrypt(text: &str, key: &[u8]) -> Option<String> {
+    let bytes = HEXLOWER_PERMISSIVE.decode(text.trim().as_bytes()).ok()?;
+    let (vector, encrypted) = bytes.split_at_checked(BLOCK)?;
+    let mut cipher = Decryptor::<Blowfish>::new_from_slices(key, vector).ok()?;
+    let mut clear = encrypted.to_vec();
+    let (blocks, rest) = clear.as_chunks_mut::<BLOCK>();
+    if !rest.is_empty() {
+        return None;
+    }
+    for block in blocks {
+        cipher.decrypt_block_mut(GenericArray::from_mut_slice(block));
+    }
+    let padding = usize::from(*clear.last()?);
+    let end = clear.len().checked_sub(padding)?;
+    let is_padded = (1..=BLOCK).contains(&padding)
+        && clear[end..]
+            .iter()
+            .all(|byte| usize::from(*byte) == padding);
+    let (units, rest) = clear[..end].as_chunks::<2>();
+    if !is_padded || !rest.is_empty() {
+        return None;
+    }
+    let units: Vec<u16> = units.iter().map(|unit| u16::from_be_bytes(*unit)).collect();
+    String::from_utf16(&units).ok()
+}
+
+/// Parses a SCRAM credential as Openfire and XEP-0227 write it. Ejabberd applies Base64 twice.
+pub fn credential(salt: &str, iterations: i64, stored: &str, server: &str) -> Option<Credential> {
+    let decode = |text: &str| BASE64.decode(text.trim().as_bytes()).ok();
+    let (mut salt, mut stored, mut server) = (decode(salt)?, decode(stored)?, decode(server)?);
+    if ![20, 32].contains(&stored.len()) {
+        let again = |bytes: &[u8]| BASE64.decode(bytes).ok();
+        (salt, stored, server) = (again(&salt)?, again(&stored)?, again(&server)?);
+    }
+    let iterations = u32::try_from(iterations).ok()?;
+    Credential::new(&salt, iterations, &stored, &server).ok()
+}
+
+/// An account, with its plaintext password if that is recoverable.
+pub struct Person {
+    pub account: Account,
+    pub password: Option<Secret>,
+}
+
+impl Person {
+    /// Derives all SCRAM credentials from the password. An existing credential is kept if it also
+    /// works for clients that apply SASLprep.
+    fn strengthen(mut self, iterations: u32) -> Account {
+        let Some(password) = &self.password else {
+            return self.account;
+        };
+        let password = password.expose();
+        let old = self.account.credentials.first();
+        if old.is_some_and(|old| !fits(old, password)) {
+            return self.account; // the password has changed since it was encrypted
+        }
+        // Deterministic salts, so that a second import derives the same credentials.
+        let salt = |purpose: &str| -> [u8; 16] {
+            let mut hash = Sha256::new();
+            hash.update(purpose);
+            hash.update(&self.account.username);
+            match old {
+                Some(old) => hash.update(old.salt()),
+                None => hash.update(self.account.created.unwrap_or_default().0.to_be_bytes()),
+            }
+            let hash = hash.finalize();
+            std::array::from_fn(|at| hash[at])
+        };
+        let salts = [salt("SCRAM-SHA-1"), salt("SCRAM-SHA-256")];
+        let new = Verifier::derive(password, salts, iterations);
+        let is_plain = stringprep::saslprep(password).is_ok_and(|prepared| prepared == password);
+        let of = |hash| new.credential(hash).cloned();
+        let weak = old.filter(|_| is_plain).cloned();
+        let weak = weak.or_else(|| of(ScramHash::Sha1));
+        self.account.credentials = weak.into_iter().chain(of(ScramHash::Sha256)).collect();
+        self.account
+    }
+}
+
+/// Upgrades the credentials of many accounts, using all CPUs.
+pub fn strengthen(people: Vec<Person>, iterations: u32) -> Vec<Account> {
+    let iterations = iterations.max(DEFAULT_ITERATIONS);
+    if people.iter().all(|person| person.password.is_none()) {
+        return people.into_iter().map(|person| person.account).collect();
+    }
+    let threads = thread::available_parallelism().map_or(1, usize::from);
+    let size = people.len().div_ceil(threads).max(1);
+    let mut people = people.into_iter();
+    let parts = std::iter::from_fn(|| {
+        let part: Vec<Person> = people.by_ref().take(size).collect();
+        (!part.is_empty()).then_some(part)
+    });
+    thread::scope(|scope| {
+        let work = |part: Vec<Person>| {
+            scope.spawn(move || {
+                let accounts = part.into_iter().map(|person| person.strengthen(iterations));
+                accounts.collect::<Vec<_>>()
+            })
+        };
+        let running: Vec<_> = parts.map(work).collect();
+        let done = running.into_iter().flat_map(|thread| match thread.join() {
+            Ok(accounts) => accounts,
+            Err(panic) => std::panic::resume_unwind(panic),
+        });
+        done.collect()
+    })
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_is_opened_with_its_key_alone() {
+        // Of a row that Openfire 5.1 has written for the password `Tr0ub4dor&3`.
+        let text = "f02940e2cb118fd97e8208ccaf5fd0c7caa40ce75d4c9174a825723e9124aa3b";
+        let opener = Opener::new(Some("r6q19lJ8Jvby4pd"), None);
+        assert_eq!(opener.open(text).as_deref(), Some("Tr0ub4dor&3"));
+        assert_ne!(
+            Opener::new(Some("other"), None).open(text).as_deref(),
+            Some("Tr0ub4dor&3")
+        );
+        for damaged in ["", "f0", &text[..40], &text[..31], "no hex"] {
+            assert_eq!(opener.open(damaged), None, "{damaged}");
+        }
+    }
+
+    #[test]
+    fn keys_fit_the_text_as_it_was_typed() {
+        let bob = credential(
+            "jlL5NpkQnJFoDa2s5+wOf0wmSfhZxmQA",
+            4096,
+            "gjitaOSqcyCMQ9ycjRm7RAseUhQ=",
+            "8I6yyNqEossuaUSBIaWpxnRGCqE=",
+        );
+        assert!(fits(&bob.clone().unwrap(), "Tr0ub4dor&3") && !fits(&bob.unwrap(), "x"));
+    }
+
+    #[test]
+    fn only_the_security_file_is_one() {
+        let text = "<security><!-- <x --><encrypt><blowfish><kdf>pbkdf2</kdf><salt>AAAA</salt></blowfish></encrypt></security>";
+        assert_eq!(SecurityFile::parse(text).unwrap().salt, Some(vec![0, 0, 0]));
+        let plain = text.replace("pbkdf2", "sha1");
+        assert_eq!(SecurityFile::parse(&plain).unwrap().salt, None);
+        for other in ["", "<jive/>", "<security>", "<!-- "] {
+            assert!(SecurityFile::parse(other).is_err(), "{other}");
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Sends a dump to a cluster in batches, skipping the messages that an earlier import has stored.
+
+use hearth_service::import::Done;
+use hearth_service::import::line::{Beginning, Ending, Line};
+
+use super::problem::Result;
+use super::{Dump, Wrap};
+
+/// The maximum number of lines in a batch, and its approximate maximum size in bytes.
+const LINES: usize = 1_000;
+const BYTES: usize = 512 << 10;
+
+/// The lines of one import request.
+pub struct Batch {
+    pub lines: Vec<Line>,
+    /// The number of messages in earlier batches.
+    pub before: u64,
+}
+
+impl Batch {
+    /// A progress message. `total` is the total number of messages.
+    pub fn progress(&self, total: u64) -> String {
+        match self.lines.last() {
+            Some(Line::Message(_)) => format!("importing messages: {} of {total}", self.before),
+            Some(Line::Begin(_)) => "starting the import".into(),
+            Some(Line::End(_)) => "finishing the import".into(),
+            line => format!("importing {}", line.map(Line::kind).unwrap_or_default()),
+        }
+    }
+}
+
+pub type Send<'s> = &'s mut dyn FnMut(Batch) -> Result<Done>;
+
+struct Outbox<'s> {
+    send: Send<'s>,
+    batch: Batch,
+    size: usize,
+    /// Messages that the cluster had before this import.
+    known: u64,
+    seen: u64,
+    done: Done,
+}
+
+impl Dump {
+    /// Passes all batches to `send`, and returns the combined result.
+    ///
+    /// # Errors
+    /// The dump has changed, or `send` fails.
+    pub fn deliver(self, source: String, wrap: Wrap, send: Send) -> Result<Done> {
+        let about = self.report.lines();
+        let beginning = Beginning {
+            source,
+            domain: self.report.domain.clone(),
+            messages: self.messages,
+            about,
+        };
+        let lines = vec![Line::Begin(beginning)];
+        let done = send(Batch { lines, before: 0 })?;
+        let mut outbox = Outbox {
+            known: done.messages,
+            seen: 0,
+            batch: Batch {
+                lines: Vec::new(),
+                before: done.messages,
+            },
+            size: 0,
+            send,
+            done,
+        };
+        self.give(wrap, &mut |line| outbox.take(line))?;
+        let about = outbox.done.lines();
+        outbox.batch.lines.push(Line::End(Ending { about }));
+        outbox.flush()?;
+        Ok(outbox.done)
+    }
+}
+
+impl Outbox<'_> {
+    fn take(&mut self, line: Line) -> Result<()> {
+        if matches!(line, Line::Message(_)) {
+            self.seen += 1;
+            if self.seen <= self.known {
+                return Ok(());
+            }
+        }
+        // The last lines may change the credentials of the importing client. So everything else is
+        // sent first, and they go in one batch.
+        let is_last = matches!(line, Line::Property(_));
+        let was_last = matches!(self.batch.lines.first(), Some(Line::Property(_)));
+        let is_full = self.batch.lines.len() >= LINES || self.size + line.size() > BYTES;
+        if !was_last && (is_last || is_full) {
+            self.flush()?;
+        }
+        self.size += line.size();
+        self.batch.lines.push(line);
+        Ok(())
+    }
+
+    fn flush(&mut self) -> Result<()> {
+        if self.batch.lines.is_empty() {
+            return Ok(());
+        }
+        let is_message = |line: &&Line| matches!(line, Line::Message(_));
+        let messages = self.batch.lines.iter().filter(is_message).count() as u64;
+        let next = Batch {
+            lines: Vec::new(),
+            before: self.batch.before + messages,
+        };
+        self.size = 0;
+        let batch = std::mem::replace(&mut self.batch, next);
+        self.done.merge((self.send)(batch)?);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use hearth_base::clock::Timestamp;
+    use hearth_service::import::line::Message;
+
+    use super::*;
+
+    fn message() -> Line {
+        Line::Message(Message {
+            at: Timestamp(0),
+            from: "ann@example.org".into(),
+            to: "bob@example.org".into(),
+            stanza: "<message/>".into(),
+            waits: false,
+            said_by: None,
+        })
+    }
+
+    /// The message offset and the number of messages of each batch.
+    fn batches(count: usize, known: u64) -> Vec<(u64, usize)> {
+        let mut sent = Vec::new();
+        let mut send = |batch: Batch| {
+            sent.push((batch.before, batch.lines.len()));
+            Ok(Done::default())
+        };
+        let mut outbox = Outbox {
+            send: &mut send,
+            batch: Batch {
+                lines: Vec::new(),
+                before: known,
+            },
+            size: 0,
+            known,
+            seen: 0,
+            done: Done::default(),
+        };
+        for _ in 0..count {
+            assert!(outbox.take(message()).is_ok());
+        }
+        assert!(outbox.flush().is_ok());
+        sent
+    }
+
+    #[test]
+    fn each_batch_says_how_many_messages_are_before_it() {
+        assert_eq!(batches(2500, 0), [(0, 1000), (1000, 1000), (2000, 500)]);
+        assert_eq!(batches(2500, 1200), [(1200, 1000), (2200, 300)]);
+    }
+}

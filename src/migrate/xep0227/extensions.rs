@@ -1,0 +1,86 @@
+//! Hearth's extension of XEP-0227: data that belongs to no user, each record as an import line.
+
+use hearth_base::jid::Domain;
+use hearth_service::import::check;
+use hearth_service::import::line::Line;
+use hearth_xml::Element;
+
+use crate::Options;
+use crate::merge::Tally;
+use crate::openfire::ACCESS;
+use crate::report::Report;
+
+/// The records that are small enough to keep in memory.
+#[derive(Default)]
+pub struct Own {
+    pub services: Vec<Line>,
+    /// Groups and rooms, which must be imported after the accounts.
+    pub places: Vec<Line>,
+    pub properties: Vec<Line>,
+}
+
+/// Parses a record. `None` if a newer release wrote it.
+pub fn line(element: &Element) -> Option<Line> {
+    serde_json::from_str(&element.text()).ok()
+}
+
+impl Own {
+    pub fn note(
+        &mut self,
+        element: &Element,
+        domain: &Domain,
+        options: &Options,
+        (report, tally): (&mut Report, &mut Tally),
+    ) {
+        let Some(mut line) = line(element) else {
+            let why = "records of a newer release, which this one cannot read";
+            report.lose("some", why);
+            return;
+        };
+        if !options.parts.has_line(&line) {
+            return;
+        }
+        let checked = match &line {
+            Line::Service(service) => check::service(service.clone(), domain).map(drop),
+            Line::Group(group) => check::group(group.clone(), domain).map(drop),
+            Line::Room(room) => check::room((**room).clone(), domain).map(drop),
+            Line::RoomVcard(vcard) => check::room_vcard(vcard, domain).map(drop),
+            Line::Message(message) => check::message(message.clone(), domain).map(drop),
+            _ => Ok(()),
+        };
+        if let Err(why) = checked {
+            report.lose(line.kind(), why.to_string());
+            return;
+        }
+        match &mut line {
+            Line::Service(_) => self.services.push(line),
+            Line::Group(_) => {
+                report.count("groups", 1);
+                self.places.push(line);
+            }
+            Line::Room(_) => {
+                report.count("rooms", 1);
+                self.places.push(line);
+            }
+            Line::RoomVcard(_) => report.count("vCards of rooms", 1),
+            Line::Retired(_) => self.places.push(line),
+            Line::Property(property) => {
+                let is_access = ACCESS.contains(&property.key.as_str());
+                if is_access && !options.api_access {
+                    return;
+                }
+                property.replaces = is_access;
+                report.count("properties", 1);
+                self.properties.push(line);
+            }
+            Line::Node(node) => {
+                report.count("items of the pubsub service", node.items.len() as u64);
+            }
+            Line::Message(message) => {
+                tally.add(Some(message.at), [&*message.from, &*message.stanza]);
+                report.count("messages in rooms", 1);
+            }
+            _ => {}
+        }
+    }
+}

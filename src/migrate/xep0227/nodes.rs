@@ -1,0 +1,93 @@
+//! PEP nodes in an XEP-0227 export: avatars, bookmarks, encryption keys. A node's configuration may
+//! come before or after its items.
+
+use std::collections::BTreeMap;
+
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::export::SERVER;
+use hearth_service::import::check;
+use hearth_service::import::line::{Item, Node};
+use hearth_service::pubsub::config_form::readable;
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, named};
+use hearth_xml::forms::Submitted;
+use hearth_xml::{Element, ns};
+
+use super::time;
+
+/// All nodes without their items, by owner and name.
+#[derive(Default)]
+pub struct Nodes(BTreeMap<(Localpart, String), Node>);
+
+/// The index of each node, by owner and name.
+pub type Places = BTreeMap<(Localpart, String), u64>;
+
+impl Nodes {
+    /// A user's node, which is created on first mention.
+    pub fn find(&mut self, owner: &str, name: &str) -> Option<&mut Node> {
+        let owner = Localpart::parse(owner).ok()?;
+        // The legacy bookmark list is not a node in Hearth.
+        if !check::is_node_name(name) || name == ns::BOOKMARK_LIST {
+            return None;
+        }
+        let new = Node {
+            username: Some(owner.to_string()),
+            name: name.to_owned(),
+            ..Node::default()
+        };
+        Some(self.0.entry((owner, name.to_owned())).or_insert(new))
+    }
+
+    /// Reads the `pubsub#owner` data: configuration, affiliations and subscriptions.
+    pub fn configure(&mut self, owner: &str, all: &Element) {
+        for part in all.children() {
+            let name = part.attr("node").unwrap_or_default();
+            let Some(node) = self.find(owner, name) else {
+                continue;
+            };
+            let people = part.children().filter_map(|one| {
+                let jid = one.attr("jid").filter(|jid| BareJid::parse(jid).is_ok())?;
+                Some((jid.to_owned(), one.attr(one.name())?))
+            });
+            match (part.name(), Submitted::within(part)) {
+                ("configure", Some(form)) => node.settings = readable(form),
+                ("affiliations", _) => {
+                    let known = people.filter_map(|(jid, what)| {
+                        Some((jid, named(&AFFILIATIONS, what).flatten()?))
+                    });
+                    node.affiliations = known.collect();
+                }
+                ("subscriptions", _) => {
+                    let known = people.filter_map(|(jid, how)| {
+                        Some((jid, named(&SUBSCRIPTIONS, how).flatten()?))
+                    });
+                    node.subscriptions = known.collect();
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub fn count(&self) -> u64 {
+        self.0.len() as u64
+    }
+
+    /// The nodes in index order, with the map of their indexes.
+    pub fn into_places(self) -> (Places, Vec<Node>) {
+        let (keys, nodes): (Vec<_>, Vec<_>) = self.0.into_iter().unzip();
+        (keys.into_iter().zip(0..).collect(), nodes)
+    }
+}
+
+/// An item of a node.
+pub fn item(element: &Element) -> Item {
+    let payload = element.children().next().map(ToString::to_string);
+    let publisher = element.attr("publisher");
+    Item {
+        id: element.attr("id").unwrap_or_default().to_owned(),
+        payload: payload.unwrap_or_default(),
+        at: element.attr_in(SERVER, "at").and_then(time),
+        publisher: publisher
+            .filter(|jid| BareJid::parse(jid).is_ok())
+            .map(str::to_owned),
+    }
+}

@@ -1,0 +1,185 @@
+//! Second pass over an XEP-0227 export: sorts the large data into import order.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{Domain, Localpart};
+use hearth_service::export::JSON;
+use hearth_service::import::check;
+use hearth_service::import::line::{Document, Line, Message};
+use hearth_service::pubsub::vcard4;
+use hearth_xml::{Element, ns};
+
+use super::nodes::{self, Places};
+use super::{Take, archived, extensions, offline};
+use crate::account_data::{Belongings, Documents};
+use crate::merge::{self, Kept};
+use crate::problem::Result;
+use crate::{Part, Parts};
+
+pub struct Second<'t> {
+    domain: &'t Domain,
+    parts: &'t Parts,
+    places: &'t Places,
+    /// The users who have a vCard, and whether it exists only as vCard4.
+    vcards: &'t BTreeMap<Localpart, bool>,
+    /// Elements already seen, because some exports repeat them.
+    known: BTreeSet<String>,
+    /// The time for offline messages that have none.
+    exported: Timestamp,
+    /// The number of undated messages so far, which keeps them in order.
+    undated: i64,
+    to: To<'t>,
+}
+
+/// Where data is buffered until its turn in the import.
+pub struct To<'t> {
+    pub belongings: &'t mut Belongings,
+    /// Data that must be imported after its room.
+    pub of_rooms: &'t mut Documents,
+    pub kept: &'t mut merge::Messages,
+}
+
+impl<'t> Second<'t> {
+    pub fn new(
+        domain: &'t Domain,
+        parts: &'t Parts,
+        (places, vcards): (&'t Places, &'t BTreeMap<Localpart, bool>),
+        exported: Timestamp,
+        to: To<'t>,
+    ) -> Self {
+        Self {
+            domain,
+            parts,
+            places,
+            vcards,
+            known: BTreeSet::new(),
+            exported,
+            undated: 0,
+            to,
+        }
+    }
+
+    fn message(&self, stanza: &Element, to: &str, at: Timestamp, waits: bool) -> Message {
+        Message {
+            at,
+            from: stanza
+                .attr("from")
+                .unwrap_or(self.domain.as_str())
+                .to_owned(),
+            to: to.to_owned(),
+            stanza: stanza.to_string(),
+            waits,
+            said_by: None,
+        }
+    }
+
+    fn offline(&mut self, owner: &str, stanza: &Element) -> Result<()> {
+        let account = format!("{owner}@{}", self.domain);
+        let (to, sent) = (stanza.attr("to").unwrap_or(&account), offline::sent(stanza));
+        let message = self.message(stanza, to, sent.unwrap_or(self.exported), true);
+        self.undated += i64::from(sent.is_none());
+        // Without a time, equal messages are not known to be copies of each other.
+        self.keep(message, stanza, sent.is_some())
+    }
+
+    fn keep(&mut self, message: Message, stanza: &Element, is_copied: bool) -> Result<()> {
+        if check::message(message.clone(), self.domain).is_err() {
+            return Ok(());
+        }
+        let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
+        let id = stanza.attr("id").unwrap_or_default();
+        let at = message.at.0;
+        let kept = Kept::new(message, &[&body.unwrap_or_default(), id], is_copied);
+        Ok(self.to.kept.push((at, self.undated), &kept)?)
+    }
+
+    fn document(
+        &mut self,
+        owner: &str,
+        element: &Element,
+        line: fn(Document) -> Line,
+    ) -> Result<()> {
+        let key = format!("{} {}", element.namespace(), element.name());
+        if !self.known.insert(key) {
+            return Ok(());
+        }
+        self.to.belongings.document(&line(Document {
+            username: owner.to_owned(),
+            xml: element.to_string(),
+        }))
+    }
+
+    fn item(&mut self, owner: &str, node: &str, element: &Element) -> Result<()> {
+        if node == ns::BOOKMARK_LIST {
+            let mut lists = element.children();
+            return lists.try_for_each(|list| self.document(owner, list, Line::Private));
+        }
+        let item = nodes::item(element);
+        let Ok(name) = Localpart::parse(owner) else {
+            return Ok(());
+        };
+        if node == vcard4::NODE && self.vcards.get(&name) == Some(&true) {
+            let vcard = element.children().next().and_then(vcard4::to_legacy);
+            vcard.map_or(Ok(()), |vcard| self.document(owner, &vcard, Line::Vcard))?;
+        }
+        let place = self.places.get(&(name, node.to_owned()));
+        let is_good = check::is_node_name(&item.id) && check::payload(&item.payload).is_ok();
+        match place.filter(|_| is_good) {
+            Some(place) => self.to.belongings.item(*place, &item),
+            None => Ok(()),
+        }
+    }
+
+    /// Handles a room message or a node of the PubSub service. The first pass has kept everything
+    /// else.
+    fn own(&mut self, element: &Element) -> Result<()> {
+        match extensions::line(element) {
+            Some(Line::Message(message)) if self.parts.has(Part::History) => {
+                let inside = format!("<x xmlns='{}'>{}</x>", ns::CLIENT, message.stanza);
+                let stanza = Element::stored(&inside).ok();
+                match stanza.as_ref().and_then(|around| around.children().next()) {
+                    Some(stanza) => self.keep(message, stanza, false),
+                    None => Ok(()),
+                }
+            }
+            Some(line @ Line::Node(_)) => self.to.belongings.document(&line),
+            Some(line @ Line::RoomVcard(_)) => Ok(self.to.of_rooms.push((), &line)?),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Take for Second<'_> {
+    fn host(&mut self, _: &str) -> Result<()> {
+        Ok(())
+    }
+
+    fn user(&mut self, _: &Element) -> Result<()> {
+        self.known.clear();
+        Ok(())
+    }
+
+    fn part(&mut self, owner: &str, place: &Element, part: Element) -> Result<()> {
+        match (place.name(), part.name(), part.namespace()) {
+            ("offline-messages", "message", _) if self.parts.has(Part::Messages) => {
+                self.offline(owner, &part)
+            }
+            ("archive", ..) if self.parts.has(Part::History) => match archived(&part) {
+                Some((stanza, at)) => stanza.attr("to").map_or(Ok(()), |to| {
+                    self.keep(self.message(stanza, to, at, false), stanza, true)
+                }),
+                None => Ok(()),
+            },
+            ("items", "item", ns::PUBSUB) => {
+                self.item(owner, place.attr("node").unwrap_or_default(), &part)
+            }
+            ("server", "json", JSON) => self.own(&part),
+            ("user", "vCard", ns::VCARD) => self.document(owner, &part, Line::Vcard),
+            ("user", "query", ns::PRIVATE) => part
+                .children()
+                .try_for_each(|element| self.document(owner, element, Line::Private)),
+            _ => Ok(()),
+        }
+    }
+}

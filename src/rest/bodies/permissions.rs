@@ -1,0 +1,67 @@
+//! JSON bodies of `/hearth/v1/rights`.
+
+use hearth_state::permissions::Rights;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::DateTime;
+
+/// Makes a user an administrator, or a delegated administrator with scopes.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RightsRequest {
+    /// Whether the user becomes an administrator. It cannot be combined with `scopes`.
+    #[serde(default)]
+    pub administrator: bool,
+    /// What the delegated administrator may do, such as `users:read`.
+    #[serde(default)]
+    pub scopes: Vec<String>,
+    /// When the delegated permissions expire.
+    #[serde(default)]
+    #[schemars(with = "Option<DateTime>")]
+    pub expires: Value,
+    /// The IP addresses and networks that the delegated administrator may call from; any if the
+    /// list is empty.
+    #[serde(default)]
+    pub addresses: Vec<String>,
+}
+
+/// All administrators and delegated administrators.
+#[derive(Serialize, JsonSchema)]
+pub struct RightsList {
+    pub rights: Vec<UserRights>,
+}
+
+/// An administrator or a delegated administrator.
+#[derive(Serialize, JsonSchema)]
+pub struct UserRights {
+    /// The username, or the JID of an administrator of another domain.
+    pub username: String,
+    /// Whether the user may do everything. Administrators have no scopes.
+    pub administrator: bool,
+    #[serde(flatten)]
+    pub grant: Grant,
+}
+
+// The fields that API keys and delegated administrators share.
+#[derive(Serialize, JsonSchema)]
+pub struct Grant {
+    /// What is permitted, such as `users:read`.
+    pub scopes: Vec<String>,
+    /// When the permission expires; null if it never does.
+    pub expires: Option<DateTime>,
+    /// The IP addresses and networks that may call; any if the list is empty.
+    pub addresses: Vec<String>,
+}
+
+impl From<&Rights> for Grant {
+    fn from(rights: &Rights) -> Self {
+        let addresses = rights.addresses.split(", ").filter(|one| !one.is_empty());
+        Self {
+            scopes: rights.scopes.iter().map(ToString::to_string).collect(),
+            expires: rights.expires.map(DateTime),
+            addresses: addresses.map(str::to_owned).collect(),
+        }
+    }
+}

@@ -1,0 +1,154 @@
+//! API keys, in JSON: `/hearth/v1/keys`.
+
+use std::time::Duration;
+
+use actix_web::http::StatusCode;
+use hearth_base::clock::Timestamp;
+use hearth_base::secrets::Secret;
+use hearth_service::{Invalid, ServiceError};
+use hearth_state::Refusal;
+use hearth_state::keys::Key;
+use hearth_state::permissions::{Rate, Rights};
+use serde::de::DeserializeOwned;
+
+use super::permissions;
+use crate::bodies::DateTime;
+use crate::bodies::keys::{
+    ApiKey, ApiKeyRequest, ApiKeySecret, ApiKeys, RateLimit, SecretRotation,
+};
+use crate::bodies::permissions::Grant;
+use crate::entities::json_text;
+use crate::request::error::{ApiError, Result, map};
+use crate::request::{Answer, Call, DONE};
+
+/// `GET /hearth/v1/keys`
+pub async fn list(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let keys = state
+        .keys
+        .iter()
+        .map(|(name, key)| entity(name, key))
+        .collect();
+    Ok(Answer::json_list(ApiKeys { keys }))
+}
+
+/// `GET /hearth/v1/keys/{name}`
+pub async fn get(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let name = call.param(0);
+    let key = state.keys.get(name).ok_or_else(|| absent(name))?;
+    Ok(Answer::json(StatusCode::OK, &entity(name, key)))
+}
+
+/// `GET /hearth/v1/keys/self`
+pub async fn own(call: Call) -> Result<Answer> {
+    let (name, key) = call.caller.api_key.as_ref().ok_or_else(|| absent("self"))?;
+    Ok(Answer::json(StatusCode::OK, &entity(name, key)))
+}
+
+/// `POST /hearth/v1/keys`
+pub async fn create(call: Call) -> Result<Answer> {
+    let body: ApiKeyRequest = read(&call)?;
+    let name = body.name.clone().unwrap_or_default();
+    let rights = allowed(body, &name)?;
+    let created = call.service.create_key(&call.caller, &name, rights);
+    let secret = created.await.map_err(|error| refused(error, &name))?;
+    Ok(Answer::json(StatusCode::CREATED, &shown(&name, &secret)))
+}
+
+/// `PUT /hearth/v1/keys/{name}`
+pub async fn update(call: Call) -> Result<Answer> {
+    let (body, name): (ApiKeyRequest, _) = (read(&call)?, call.param(0));
+    if body.name.as_deref().is_some_and(|other| other != name) {
+        return Err(ApiError::illegal("An API key cannot be renamed", name));
+    }
+    // Concurrent updates by two administrators could leave the key with permissions that neither
+    // intended.
+    if call.caller.condition.is_none() {
+        let status = StatusCode::PRECONDITION_REQUIRED;
+        let message = "Send If-Match with the ETag of the key";
+        let exception = "PreconditionRequiredException";
+        return Err(ApiError::new(status, exception, message, name));
+    }
+    let rights = allowed(body, name)?;
+    let updated = call.service.update_key(&call.caller, name, rights).await;
+    updated.map_err(|error| refused(error, name))?;
+    Ok(DONE)
+}
+
+/// `DELETE /hearth/v1/keys/{name}`
+pub async fn delete(call: Call) -> Result<Answer> {
+    let deleted = call.service.delete_key(&call.caller, call.param(0)).await;
+    deleted.map_err(|error| refused(error, call.param(0)))?;
+    Ok(DONE)
+}
+
+/// `POST /hearth/v1/keys/{name}/rotate`
+pub async fn rotate(call: Call) -> Result<Answer> {
+    let (SecretRotation { overlap }, name) = (read(&call)?, call.param(0));
+    let overlap = Duration::from_secs(overlap);
+    let rotated = call.service.rotate_key(&call.caller, name, overlap).await;
+    let secret = rotated.map_err(|error| refused(error, name))?;
+    Ok(Answer::json(StatusCode::OK, &shown(name, &secret)))
+}
+
+/// # Errors
+/// 400 if the body is not valid JSON for `T`.
+pub fn read<T: DeserializeOwned>(call: &Call) -> Result<T> {
+    let bad = |error: String| {
+        let message = format!("Could not parse the request body: {error}");
+        ApiError::illegal(message, &call.path)
+    };
+    let text = json_text(&call.body).map_err(|error| bad(error.to_string()))?;
+    serde_json::from_str(&text).map_err(|error| bad(error.to_string()))
+}
+
+fn allowed(body: ApiKeyRequest, name: &str) -> Result<Rights> {
+    let rate = body.rate;
+    Ok(Rights {
+        rate: rate.map(|RateLimit { requests, seconds }| Rate { requests, seconds }),
+        ..permissions::parse(&body.scopes, &body.expires, &body.addresses, name)?
+    })
+}
+
+fn entity(name: &str, key: &Key) -> ApiKey {
+    let rate = key.rights.rate;
+    ApiKey {
+        name: name.to_owned(),
+        grant: Grant::from(&key.rights),
+        rate: rate.map(|Rate { requests, seconds }| RateLimit { requests, seconds }),
+        created: DateTime(key.created),
+        used: key.used.map(DateTime),
+        assistant: key.by.as_ref().map(|name| name.as_str().to_owned()),
+        paused: key.is_paused,
+        old_secret_until: key.overlap(Timestamp::now()).map(DateTime),
+    }
+}
+
+/// The response of creation and rotation, the only ones that contain the secret.
+fn shown(name: &str, secret: &Secret) -> ApiKeySecret {
+    ApiKeySecret {
+        name: name.to_owned(),
+        key: secret.expose().to_owned(),
+    }
+}
+
+fn absent(name: &str) -> ApiError {
+    ApiError::not_found("KeyNotFoundException", "There is no such API key", name)
+}
+
+fn refused(error: ServiceError, name: &str) -> ApiError {
+    map(error, |error| match error {
+        ServiceError::Refused(Refusal::KeyNotFound(_)) => Some(absent(name)),
+        ServiceError::Refused(Refusal::KeyExists(_) | Refusal::TooMany(_)) => {
+            let message = "The API key exists already, or there are too many";
+            Some(ApiError::conflict(
+                "KeyAlreadyExistsException",
+                message,
+                name,
+            ))
+        }
+        ServiceError::Invalid(Invalid::Key(why)) => Some(ApiError::illegal(*why, name)),
+        _ => None,
+    })
+}

@@ -1,0 +1,195 @@
+//! Cluster status and operations, in JSON: `/hearth/v1/cluster`.
+
+use actix_web::http::StatusCode;
+use data_encoding::HEXLOWER;
+use hearth_base::clock::Timestamp;
+use hearth_base::telemetry::health::Severity;
+use hearth_base::worker::WorkerStatus;
+use hearth_service::cluster::health_report::{Problem, Verdict};
+use hearth_service::cluster::{MemberStatus, Overview, Upgrade};
+
+use crate::bodies::cluster::{
+    ClusterHealth, ClusterMember, ClusterMembers, ClusterStatus, FormatUpgrade, HealthFinding,
+    LeadershipTransfer, StateChecksum, UpgradeBlocker, Worker,
+};
+use crate::request::error::{ApiError, Result};
+use crate::request::{Answer, Call};
+
+/// `GET /hearth/v1/cluster`
+pub async fn overview(call: Call) -> Result<Answer> {
+    let overview = look(&call).await;
+    let verdict = call.service.verdict(&overview);
+    Ok(Answer::json(StatusCode::OK, &whole(&overview, &verdict)))
+}
+
+/// `GET /hearth/v1/cluster/nodes`
+pub async fn nodes(call: Call) -> Result<Answer> {
+    let overview = look(&call).await;
+    Ok(Answer::json_list(members(&overview)))
+}
+
+/// `POST /hearth/v1/cluster/transfer`
+pub async fn transfer(call: Call) -> Result<Answer> {
+    let to = named(&call, "to")?;
+    let leader = call.service.transfer_leadership(&call.caller, to).await?;
+    Ok(Answer::json(StatusCode::OK, &LeadershipTransfer { leader }))
+}
+
+/// `POST /hearth/v1/cluster/drain`
+pub async fn drain(call: Call) -> Result<Answer> {
+    let node = named(&call, "node")?;
+    call.service.drain_node(&call.caller, node, true).await?;
+    Ok(Answer::Empty(StatusCode::OK))
+}
+
+/// `DELETE /hearth/v1/cluster/drain`
+pub async fn undrain(call: Call) -> Result<Answer> {
+    let node = named(&call, "node")?;
+    let undrained = call.service.drain_node(&call.caller, node, false);
+    undrained.await?;
+    Ok(Answer::Empty(StatusCode::OK))
+}
+
+/// `DELETE /hearth/v1/cluster/nodes/{id}`
+pub async fn remove(call: Call) -> Result<Answer> {
+    let id = number(&call, call.param(0))?;
+    let force = call.query.flag("force");
+    call.service.remove_node(&call.caller, id, force).await?;
+    Ok(Answer::Empty(StatusCode::OK))
+}
+
+async fn look(call: &Call) -> Overview {
+    call.service
+        .cluster_overview(call.query.flag("checksum"))
+        .await
+}
+
+/// The node ID in a query parameter.
+fn named(call: &Call, parameter: &str) -> Result<Option<u64>> {
+    let text = call.query.get(parameter);
+    text.map(|text| number(call, text)).transpose()
+}
+
+fn number(call: &Call, text: &str) -> Result<u64> {
+    text.parse()
+        .map_err(|_| ApiError::illegal("A node ID must be a number", &call.path))
+}
+
+fn whole(overview: &Overview, verdict: &Verdict) -> ClusterStatus {
+    let voters = |voter: bool| {
+        overview
+            .members
+            .iter()
+            .filter(move |member| member.voter == voter)
+            .map(|member| member.id)
+            .collect::<Vec<_>>()
+    };
+    let senior = overview
+        .members
+        .iter()
+        .find(|member| member.place == Some(1))
+        .map(|member| member.uuid.to_string());
+    ClusterStatus {
+        cluster_id: overview.cluster.to_string(),
+        node_id: overview.asked,
+        state: overview.role.clone(),
+        term: overview.term,
+        leader: overview.leader,
+        voters: voters(true),
+        learners: voters(false),
+        senior,
+        committed: overview.committed,
+        applied: overview.applied,
+        format: overview.format,
+        next_format: overview.next_format().map(next_format),
+        nodes: members(overview),
+        health: health(verdict),
+        workers: workers(overview),
+    }
+}
+
+fn health(verdict: &Verdict) -> ClusterHealth {
+    let finding = |problem: &Problem| HealthFinding {
+        check: problem.finding.check.clone(),
+        severity: problem.finding.severity.name(),
+        node: problem.node.as_ref().map(|(id, _)| *id),
+        message: problem.text(),
+    };
+    ClusterHealth {
+        status: verdict.severity().map_or("ok", Severity::name),
+        healthy: verdict.is_healthy(),
+        summary: verdict.headline(),
+        findings: verdict.problems.iter().map(finding).collect(),
+    }
+}
+
+/// The background tasks of all nodes that responded.
+fn workers(overview: &Overview) -> Vec<Worker> {
+    let workers = overview.members.iter().flat_map(|member| {
+        let workers = member.report.iter().flat_map(|report| &report.workers);
+        workers.map(|status| worker(member.id, status))
+    });
+    workers.collect()
+}
+
+fn worker(node: u64, status: &WorkerStatus) -> Worker {
+    let (last_error_at, last_error) = status.last_error.clone().unzip();
+    Worker {
+        node,
+        name: status.name.clone(),
+        leader_only: status.leader_only,
+        last_run_date: status.last_run.map(Timestamp::millis),
+        failing_since_date: status.failing_since.map(Timestamp::millis),
+        last_error_date: last_error_at.map(Timestamp::millis),
+        last_error,
+    }
+}
+
+/// The next format version, and the nodes that block it.
+fn next_format(upgrade: Upgrade) -> FormatUpgrade {
+    let blockers = upgrade.waits_for.into_iter();
+    FormatUpgrade {
+        format: upgrade.format,
+        waits_for: blockers
+            .map(|(id, why)| UpgradeBlocker { id, why })
+            .collect(),
+    }
+}
+
+fn members(overview: &Overview) -> ClusterMembers {
+    let members = overview.members.iter();
+    ClusterMembers(
+        members
+            .map(|member| entity(overview.leader, member))
+            .collect(),
+    )
+}
+
+fn entity(leader: Option<u64>, member: &MemberStatus) -> ClusterMember {
+    let report = member.report.as_ref();
+    let checksum = report.and_then(|report| report.checksum.as_ref());
+    ClusterMember {
+        id: member.id,
+        uuid: member.uuid.to_string(),
+        address: member.address.clone(),
+        host: member.host.clone(),
+        place: member.place,
+        incarnation: member.incarnation,
+        joined_time: member.joined.map(Timestamp::millis),
+        voter: member.voter,
+        leader: leader == Some(member.id),
+        senior: member.place == Some(1),
+        up: member.place.is_some(),
+        reachable: report.is_some(),
+        draining: report.map(|report| report.draining),
+        last_log: report.map(|report| report.last_log),
+        applied: report.map(|report| report.applied),
+        lag: report.map(|report| report.lag),
+        version: report.map(|report| report.version.clone()),
+        formats: report.map(|report| report.formats),
+        checksum: checksum.map(|(index, sum)| StateChecksum {
+            index: *index,
+            value: HEXLOWER.encode(sum),
+        }),
+    }
+}

@@ -1,0 +1,91 @@
+//! Collects change events for one response or webhook delivery.
+
+use hearth_base::clock::Timestamp;
+use hearth_base::position::Position;
+use hearth_service::feed::{FollowError, Reader};
+use serde_json::json;
+
+use super::event::Filter;
+use crate::bodies::changes::ChangeEvent;
+
+/// A batch of events, limited by count and by size.
+pub struct Batch {
+    pub events: Vec<ChangeEvent>,
+    /// When the first event happened.
+    pub happened: Option<Timestamp>,
+    most: usize,
+    /// The remaining byte budget. The first event is always accepted.
+    room: usize,
+    is_full: bool,
+}
+
+impl Batch {
+    /// A batch of at most `max_events` events and `bytes` bytes.
+    pub const fn new(most: usize, bytes: usize) -> Self {
+        Self {
+            events: Vec::new(),
+            happened: None,
+            most,
+            room: bytes,
+            is_full: false,
+        }
+    }
+
+    pub const fn is_full(&self) -> bool {
+        self.is_full
+    }
+
+    pub fn last_id(&self) -> &str {
+        self.events.last().map_or("", |event| &event.id)
+    }
+
+    /// Drops the events after `end`.
+    pub fn truncate(&mut self, end: Position) {
+        self.events.retain(|event| {
+            let id = event.id.parse::<Position>();
+            id.is_ok_and(|id| id.order() <= end.order())
+        });
+    }
+
+    /// Adds events until the batch is full. Returns the number of feed entries read, which is zero
+    /// if the reader has caught up.
+    ///
+    /// # Errors
+    /// As [`Reader::next`].
+    pub async fn fill(
+        &mut self,
+        reader: &mut Reader,
+        filter: &Filter,
+    ) -> Result<usize, FollowError> {
+        let (found, life) = (reader.next().await?, reader.position().life);
+        for news in &found {
+            let entry = &*news.entry;
+            for (place, _, event) in filter.events(life, news) {
+                let taken = self.add(event, entry.at);
+                if self.is_full {
+                    let taken = place + usize::from(taken);
+                    if taken > 0 {
+                        reader.took(entry, taken);
+                    }
+                    return Ok(found.len());
+                }
+            }
+            reader.took(entry, entry.touches.len());
+        }
+        Ok(found.len())
+    }
+
+    /// Returns whether the event fitted.
+    fn add(&mut self, event: ChangeEvent, at: Timestamp) -> bool {
+        let size = json!(event).to_string().len() + 1;
+        if size > self.room && !self.events.is_empty() {
+            self.is_full = true;
+            return false;
+        }
+        self.room = self.room.saturating_sub(size);
+        self.events.push(event);
+        self.happened.get_or_insert(at);
+        self.is_full = self.events.len() >= self.most;
+        true
+    }
+}

@@ -1,0 +1,126 @@
+//! The change feed: `/hearth/v1/changes`, as a long poll or as server-sent events.
+
+mod batch;
+mod event;
+mod stream;
+
+use std::time::Duration;
+
+use actix_web::http::StatusCode;
+pub use batch::Batch;
+pub use event::{Filter, kinds, lost_event};
+use hearth_base::position::Position;
+use hearth_service::feed::{FollowError, Reader};
+use tokio::time::{Instant, sleep_until};
+
+use crate::bodies::changes::{ChangeBatch, ChangeEvent};
+use crate::request::error::{ApiError, Result};
+use crate::request::{Answer, Call};
+
+/// The default and the maximum number of events in a response.
+const LIMIT: (usize, usize) = (100, 1000);
+/// The longest wait, in seconds.
+const WAIT_MAX: usize = 25;
+/// How often a long poll extends its request deadline.
+const STEP: Duration = Duration::from_secs(1);
+/// The maximum number of feed entries scanned for one response. The next request continues from
+/// there.
+const EXAMINED_MAX: usize = 10_000;
+
+/// `GET /hearth/v1/changes`
+pub async fn read(call: Call) -> Result<Answer> {
+    match &call.live {
+        Some(_) => stream::open(call).await,
+        None => poll(call).await,
+    }
+}
+
+async fn poll(call: Call) -> Result<Answer> {
+    let filter = Filter::of(&call)?;
+    let limit = number(&call, "limit", LIMIT.0, 1..=LIMIT.1)?;
+    let wait = number(&call, "wait", 0, 0..=WAIT_MAX)?;
+    let until = Instant::now() + Duration::from_secs(wait as u64);
+    let given = call.query.get("after").unwrap_or_default().to_owned();
+    let found = match call.service.follow(position(&given)?).await {
+        Ok(reader) => collect(&call, reader, &filter, limit, until).await,
+        Err(error) => Err(error),
+    };
+    match found {
+        Ok((events, next)) => {
+            let found = ChangeBatch {
+                events,
+                next: next.to_string(),
+            };
+            Ok(Answer::json(StatusCode::OK, &found))
+        }
+        Err(FollowError::Lost(lost)) => {
+            Ok(Answer::json(StatusCode::GONE, &event::lost(&lost, &given)))
+        }
+        Err(FollowError::Service(error)) => Err(error.into()),
+    }
+}
+
+/// Waits for events until `until`. Also returns the position at which the client continues.
+async fn collect(
+    call: &Call,
+    mut reader: Reader,
+    filter: &Filter,
+    limit: usize,
+    until: Instant,
+) -> std::result::Result<(Vec<ChangeEvent>, Position), FollowError> {
+    let service = &call.service;
+    let grounds = service.grounds(&call.caller, &service.local());
+    let (mut batch, mut examined) = (Batch::new(limit, usize::MAX), 0);
+    while examined < EXAMINED_MAX && !batch.is_full() {
+        call.deadline.put_off();
+        let found = batch.fill(&mut reader, filter).await?;
+        examined += found;
+        if found > 0 {
+            continue;
+        }
+        let now = Instant::now();
+        if !batch.events.is_empty() || now >= until {
+            break;
+        }
+        tokio::select! {
+            () = reader.changed() => {}
+            () = sleep_until(until.min(now + STEP)) => {}
+            () = service.feed.stopped() => break,
+            () = service.lease().lost() => break,
+        }
+        if service.grounds(&call.caller, &service.local()) != grounds {
+            break; // the next request is authorized with the new permissions
+        }
+    }
+    Ok((batch.events, reader.position()))
+}
+
+/// Parses a feed position from a client. An empty string means none.
+pub fn position(text: &str) -> Result<Option<Position>> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let bad = |_| ApiError::illegal("This is not a valid position in the change feed", text);
+    text.parse().map(Some).map_err(bad)
+}
+
+/// Parses an integer query parameter within a range.
+fn number(
+    call: &Call,
+    name: &str,
+    default: usize,
+    range: std::ops::RangeInclusive<usize>,
+) -> Result<usize> {
+    let text = call.query.get(name).unwrap_or_default();
+    if text.is_empty() {
+        return Ok(default);
+    }
+    let number = text.parse().ok().filter(|number| range.contains(number));
+    number.ok_or_else(|| {
+        let (least, most) = (range.start(), range.end());
+        ApiError::illegal(
+            format!("{name} must be a number from {least} to {most}"),
+            text,
+        )
+    })
+}

@@ -1,0 +1,134 @@
+//! Turns the lines of an upload into the commands of a job.
+
+use std::future::ready;
+use std::pin::pin;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use hearth_migrate::json_lines::reject_array;
+use hearth_service::jobs::{Intake, Simulation, UploadDigest};
+use hearth_service::{Invalid, ServiceError};
+use hearth_state::jobs::{ExpectedError, Line, Request};
+
+use super::upload::Upload;
+use super::{errors, unread};
+use crate::request::Call;
+use crate::request::error::{ApiError, Result};
+use crate::server::job_line::JobLine;
+
+/// How many lines are prepared concurrently for each thread that hashes passwords.
+const LINES_PER_THREAD: usize = 2;
+/// PowerShell and some editors begin a UTF-8 file with this.
+const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
+
+/// A line that has passed its handler.
+enum Prepared {
+    Commands(JobLine, Vec<Request>),
+    /// Its result depends on the lines before it, so it has not been sent yet.
+    DryRun(JobLine),
+    Failed(ApiError),
+}
+
+/// Adds all lines of the upload to the job. Blank lines are skipped but keep their numbers.
+pub async fn read(call: &Call, upload: Upload, intake: &mut Intake<'_>) -> Result<()> {
+    let lines = stream::unfold(upload, async |mut upload| {
+        let line = upload.line().await.transpose()?;
+        Some((line, upload))
+    });
+    let is_blank = |line: &Bytes| without_bom(line).trim_ascii().is_empty();
+    let lines = stream::iter(1_u64..).zip(lines);
+    let lines = lines.filter(|(_, line)| ready(!line.as_ref().is_ok_and(is_blank)));
+    let mut lines = pin!(lines.peekable());
+    match lines.as_mut().peek().await {
+        Some((_, Ok(first))) => reject_array(&String::from_utf8_lossy(without_bom(first)))
+            .map_err(|why| {
+                ApiError::illegal(format!("Could not parse the job: {why}"), &call.path)
+            })?,
+        None if intake.known() == 0 => {
+            return Err(ServiceError::from(Invalid::Missing("A line")).into());
+        }
+        _ => {}
+    }
+    let (mut digest, mut repeated) = (UploadDigest::default(), 0);
+    while (intake.is_started() || repeated < intake.known())
+        && let Some((_, line)) = lines.next().await
+    {
+        digest = digest.with(&line.map_err(|error| unread(error, call))?);
+        repeated += 1;
+    }
+    intake.verify_retry(digest)?;
+    if intake.is_started() {
+        return Ok(());
+    }
+    let prepared = lines.map(|(number, line)| async move {
+        let line = line.map_err(|error| unread(error, call))?;
+        Ok::<_, ApiError>((number, prepare(call, without_bom(&line)).await, line))
+    });
+    let concurrency = call.service.parts.hasher.threads() * LINES_PER_THREAD;
+    let mut prepared = pin!(prepared.buffered(concurrency));
+    let simulation = Simulation::start(&call.service, &call.caller, intake.job()).await?;
+    while let Some(next) = prepared.next().await {
+        let (number, line, bytes) = next?;
+        let requests = match line {
+            Prepared::Failed(error) => Err(error),
+            Prepared::DryRun(line) => line
+                .send(call, simulation.fork())
+                .await
+                .map(|()| Vec::new()),
+            Prepared::Commands(line, requests) => {
+                if let Some(expected) = simulate(call, &simulation, &line, &requests).await? {
+                    intake.expect_error(number, expected);
+                }
+                Ok(requests)
+            }
+        };
+        let requests = match requests {
+            Ok(requests) => Ok(requests),
+            Err(error) => Err(errors::of_line(error)?),
+        };
+        digest = digest.with(&bytes);
+        intake.set_digest(digest);
+        intake.add(Line { number, requests }, bytes.len()).await?;
+        call.deadline.put_off();
+    }
+    Ok(())
+}
+
+fn without_bom(line: &[u8]) -> &[u8] {
+    line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line)
+}
+
+/// Sends a line to its handler, which validates it and hashes passwords, and collects its commands.
+async fn prepare(call: &Call, line: &[u8]) -> Prepared {
+    if std::str::from_utf8(line).is_err() {
+        let message = "The line is not valid UTF-8; save the file as UTF-8 or UTF-16";
+        return Prepared::Failed(ApiError::illegal(message, &call.path));
+    }
+    let line = match JobLine::parse(line, &call.path) {
+        Ok(line) if line.is_dry_run() => return Prepared::DryRun(line),
+        Ok(line) => line,
+        Err(error) => return Prepared::Failed(error),
+    };
+    let (caller, keeper) = call.caller.keeping();
+    match line.send(call, caller).await {
+        Ok(()) => Prepared::Commands(line, keeper.take()),
+        Err(error) => Prepared::Failed(error),
+    }
+}
+
+/// If the state is going to refuse the line, repeats it as a dry run to get its handler's error.
+async fn simulate(
+    call: &Call,
+    simulation: &Simulation<'_>,
+    line: &JobLine,
+    requests: &[Request],
+) -> Result<Option<ExpectedError>> {
+    let before = simulation.fork();
+    let Some(refusal) = simulation.apply(requests).await else {
+        return Ok(None);
+    };
+    let error = line.send(call, before).await.err();
+    let error = error.filter(|error| error.status.is_client_error());
+    let error = error.map(errors::of_line).transpose()?;
+    Ok(error.map(|error| ExpectedError { refusal, error }))
+}

@@ -1,0 +1,40 @@
+//! Broadcast messages, and the count of a user's unread messages.
+
+use hearth_base::jid::BareJid;
+use hearth_service::{Invalid, ServiceError};
+
+use crate::entities::{Message, UnreadMessages};
+use crate::request::error::{ApiError, Result, map};
+use crate::request::{Answer, CREATED, Call};
+
+/// `POST /messages/users`
+pub async fn broadcast(call: Call) -> Result<Answer> {
+    let Message { body } = call.read()?.unwrap_or_default();
+    let own = |error: &ServiceError| {
+        let missing = matches!(error, ServiceError::Invalid(Invalid::Missing(_)));
+        missing.then(|| ApiError::illegal("Message content/body is null or empty", ""))
+    };
+    call.service
+        .broadcast(&call.caller, &body.unwrap_or_default())
+        .await
+        .map_err(|error| map(error, own))?;
+    Ok(CREATED)
+}
+
+/// `GET /archive/messages/unread/{jid}`
+pub async fn unread(call: Call) -> Result<Answer> {
+    let given = call.param(0);
+    let jid = BareJid::parse(given).map_err(|_| ApiError::illegal("Illegal JID", given))?;
+    let state = call.state().await?;
+    let name = jid.local_user(call.service.domain());
+    let unread = name.and_then(|name| {
+        state
+            .messages
+            .unread(&name)
+            .filter(|_| state.sessions.of(&name).next().is_none())
+    });
+    Ok(call.entity(&UnreadMessages {
+        jid: Some(given.to_owned()),
+        count: i32::try_from(unread.unwrap_or_default()).unwrap_or(i32::MAX),
+    }))
+}

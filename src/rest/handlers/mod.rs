@@ -1,0 +1,35 @@
+//! One module of request handlers for each resource.
+
+pub(crate) mod affiliations;
+pub(crate) mod api_keys;
+pub(crate) mod audit;
+pub(crate) mod backup;
+pub(crate) mod cluster;
+pub(crate) mod csv_import;
+pub(crate) mod devices;
+pub(crate) mod directory;
+pub(crate) mod feed;
+pub(crate) mod files;
+pub(crate) mod groups;
+pub(crate) mod health;
+pub(crate) mod import;
+pub(crate) mod invitations;
+pub(crate) mod jobs;
+pub(crate) mod lockouts;
+pub(crate) mod messages;
+pub(crate) mod nodes;
+pub(crate) mod occupants;
+pub(crate) mod permissions;
+pub(crate) mod privacy;
+pub(crate) mod properties;
+pub(crate) mod pubsub;
+pub(crate) mod quotas;
+pub(crate) mod rooms;
+pub(crate) mod rosters;
+pub(crate) mod services;
+pub(crate) mod sessions;
+pub(crate) mod shared_groups;
+pub(crate) mod user_search;
+pub(crate) mod users;
+pub(crate) mod vcards;
+pub mod webhooks;

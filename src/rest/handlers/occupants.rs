@@ -1,0 +1,147 @@
+//! The occupants and recent history of a chat room.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{Jid, Resource};
+use hearth_state::State;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{Address, GroupchatMessage, Occupant, Role, Room};
+
+use super::rooms::room;
+use crate::entities::{self, Occupants, Participant, Participants, RoomMessage, RoomMessages};
+use crate::request::error::Result;
+use crate::request::{Answer, Call, listing};
+
+/// The occupant JID: the room's address with the nickname as resource.
+fn inside(address: &Address, nick: &Resource) -> String {
+    Jid::new(address.jid(), Some(nick.clone())).to_string()
+}
+
+fn affiliation(occupant: &Occupant) -> Option<String> {
+    Some(
+        occupant
+            .affiliation
+            .map_or("none", Affiliation::as_str)
+            .to_owned(),
+    )
+}
+
+/// The occupants, in order of entry. Occupants whose node has failed are removed from the room in
+/// batches, but are omitted here immediately.
+fn present<'s>(state: &'s State, room: &'s Room) -> impl Iterator<Item = &'s Arc<Occupant>> {
+    let is_open = |one: &&Arc<Occupant>| {
+        let session = state.sessions.get(&one.session);
+        session.is_some_and(|session| session.serial == one.serial)
+    };
+    room.occupants().into_iter().filter(is_open)
+}
+
+/// `GET /chatrooms/{roomName}/participants`
+pub async fn participants(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let (address, room) = room(&call, &state)?;
+    // COMPAT(openfire): neither moderators nor visitors.
+    let only = present(&state, room).filter(|occupant| occupant.role == Role::Participant);
+    let participants = only
+        .map(|occupant| Participant {
+            affiliation: affiliation(occupant),
+            jid: Some(inside(&address, &occupant.nick)),
+            role: Some(occupant.role.as_str().to_owned()),
+        })
+        .collect();
+    Ok(listing::buffered::<Participants>(call.accept, participants))
+}
+
+/// `GET /chatrooms/{roomName}/occupants`
+pub async fn occupants(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let (address, room) = room(&call, &state)?;
+    let occupants = present(&state, room)
+        .map(|occupant| entities::Occupant {
+            affiliation: affiliation(occupant),
+            jid: Some(inside(&address, &occupant.nick)),
+            role: Some(occupant.role.as_str().to_owned()),
+            user_address: Some(occupant.session.to_string()),
+        })
+        .collect();
+    Ok(listing::buffered::<Occupants>(call.accept, occupants))
+}
+
+/// `GET /chatrooms/{roomName}/chathistory`
+pub async fn history(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let (address, room) = room(&call, &state)?;
+    let messages = room
+        .history
+        .iter()
+        .map(|said| message(&address, room, said))
+        .collect();
+    Ok(listing::buffered::<RoomMessages>(call.accept, messages))
+}
+
+fn message(address: &Address, room: &Room, said: &GroupchatMessage) -> RoomMessage {
+    let from = inside(address, &said.nick);
+    let delay_from = if room.settings.can_anyone_discover_jid {
+        said.from.to_string()
+    } else {
+        from.clone()
+    };
+    RoomMessage {
+        to: Some(address.jid().to_string()),
+        from: Some(from),
+        kind: Some("groupchat".to_owned()),
+        body: Some(said.body.to_string()),
+        delay_stamp: Some(said.at.to_stamp()),
+        delay_from: Some(delay_from),
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::sync::Arc;
+
+    use hearth_base::clock::Timestamp;
+    use hearth_base::jid::{Domain, Localpart};
+    use hearth_state::rooms::Settings;
+
+    use super::*;
+
+    #[test]
+    fn the_real_sender_shows_only_where_everybody_may_see_it() {
+        let address = Address {
+            service: Domain::parse("conference.example.org").unwrap(),
+            room: Localpart::parse("tea").unwrap(),
+        };
+        let from = Jid::parse("ann@example.org/phone").unwrap();
+        let said = GroupchatMessage {
+            id: 1,
+            nick: Resource::parse("Ann").unwrap(),
+            from,
+            body: "hi".into(),
+            at: Timestamp(1_935_648_000_000),
+        };
+        let mut room = Room::new(Timestamp(0), 1);
+        let shown = message(&address, &room, &said);
+        assert_eq!(
+            shown.delay_from.as_deref(),
+            Some("tea@conference.example.org/Ann")
+        );
+        assert_eq!(
+            (shown.to.as_deref(), shown.from),
+            (Some("tea@conference.example.org"), shown.delay_from)
+        );
+        assert_eq!(
+            shown.delay_stamp.as_deref(),
+            Some("2031-05-04T08:00:00.000Z")
+        );
+        room.settings = Arc::new(Settings {
+            can_anyone_discover_jid: true,
+            ..Settings::default()
+        });
+        assert_eq!(
+            message(&address, &room, &said).delay_from.as_deref(),
+            Some("ann@example.org/phone")
+        );
+    }
+}

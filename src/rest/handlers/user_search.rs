@@ -1,0 +1,54 @@
+//! The user listing of Hearth's own API, with search by any part of a name and with fields that
+//! Openfire's listing lacks.
+
+use std::borrow::Cow;
+
+use hearth_base::jid::Localpart;
+use hearth_service::users::lookup::Words;
+use hearth_state::State;
+use hearth_state::users::User;
+
+use super::users::{has_property, local, properties, unknown};
+use crate::entities::{People, Person};
+use crate::request::error::Result;
+use crate::request::{Answer, Call, listing};
+
+/// `GET /hearth/v1/users`
+pub async fn list(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let (wanted, has_property) = (
+        Words::new(call.query.get("search").unwrap_or_default()),
+        has_property(&call),
+    );
+    let only_weak = call.query.flag("withoutSha256");
+    Ok(listing::records::<People, _>(
+        call.accept,
+        move |after, piece| {
+            piece.fill(state.users.after(after), |name, user| {
+                let is_wanted = has_property(user)
+                    && wanted.fits(name, user)
+                    && (!only_weak || user.lacks_sha256());
+                is_wanted.then(|| entity(&state, name, user))
+            })
+        },
+    ))
+}
+
+/// `GET /hearth/v1/users/{username}`
+pub async fn get(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let name = local(&call, unknown)?;
+    let user = state.users.get(&name);
+    let user = user.ok_or_else(|| unknown(call.param(0)))?;
+    Ok(call.entity(&entity(&state, &name, user)))
+}
+
+fn entity<'a>(state: &State, username: &'a Localpart, user: &'a User) -> Person<'a> {
+    Person {
+        username: Some(Cow::Borrowed(username)),
+        name: Some(user.name.as_deref().unwrap_or_default().into()),
+        email: user.email.as_deref().map(Cow::Borrowed),
+        properties: Some(properties(user)),
+        locked: state.lockouts.contains(username),
+    }
+}

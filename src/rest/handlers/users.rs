@@ -1,0 +1,251 @@
+//! Users.
+
+use std::borrow::Cow;
+use std::hint::black_box;
+use std::sync::Arc;
+
+use actix_web::http::StatusCode;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::Secret;
+use hearth_service::users::Account;
+use hearth_service::{Invalid, ServiceError};
+use hearth_state::Refusal;
+use hearth_state::users::User as Stored;
+
+use crate::entities::{self, NewUsers, Property, Users};
+use crate::request::error::{ApiError, Result, map};
+use crate::request::{Answer, CREATED, Call, DONE, listing};
+
+const NOT_FOUND: &str = "UserNotFoundException";
+const EXISTS: &str = "UserAlreadyExistsException";
+const GET: &str = "Could not get user";
+const CREATE: &str = "Could not create new user";
+const UPDATE: &str = "Could not update user";
+
+/// The local user that the path names, or the 404 of the endpoint.
+pub fn local(call: &Call, absent: impl FnOnce(&str) -> ApiError) -> Result<Localpart> {
+    let name = call.user.local();
+    name.cloned().ok_or_else(|| absent(call.param(0)))
+}
+
+/// The 404 for an unknown user.
+pub fn unknown(given: &str) -> ApiError {
+    ApiError::not_found(NOT_FOUND, GET, given)
+}
+
+/// `GET /users`
+pub async fn list(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let wanted = wanted(&call);
+    let is_search = call.query.get("search").is_some();
+    Ok(listing::records::<Users, _>(
+        call.accept,
+        move |after, piece| {
+            if !is_search {
+                prefetch(state.users.after(after));
+            }
+            piece.fill(state.users.after(after), |name, user| {
+                wanted(name, user).then(|| entity(name, user))
+            })
+        },
+    ))
+}
+
+/// Prefetches about one chunk of accounts into the CPU cache. Their strings are scattered in
+/// memory: this tight loop overlaps the cache misses, whereas the serializer would stall on each.
+fn prefetch<'a>(users: impl Iterator<Item = (&'a Localpart, &'a Arc<Stored>)>) {
+    const PIECE: usize = 256;
+    let touch = |text: &str| black_box(text.bytes().next());
+    let users: Vec<_> = users.take(PIECE).collect();
+    for (name, user) in &users {
+        touch(name);
+        black_box((user.name.is_some(), user.properties.len()));
+    }
+    for (_, user) in &users {
+        black_box([&user.name, &user.email].map(|text| text.as_deref().map(touch)));
+        black_box(user.properties.first().map(|(key, _)| key.len()));
+    }
+    for (key, value) in users.iter().flat_map(|(_, user)| &user.properties) {
+        black_box((touch(key), touch(value)));
+    }
+}
+
+/// The filter that the query describes.
+fn wanted(call: &Call) -> impl Fn(&Localpart, &Stored) -> bool + use<> {
+    let search = call.query.get("search").unwrap_or_default().to_lowercase();
+    let (by_property, has_property) = (call.query.get("propertyKey").is_some(), has_property(call));
+    move |name, user| match by_property {
+        true => has_property(user),
+        false => name.contains(&search),
+    }
+}
+
+/// A filter for the property in the query. Without one, it matches all users.
+pub fn has_property(call: &Call) -> impl Fn(&Stored) -> bool + use<> {
+    let text = |name| call.query.get(name).map(str::to_owned);
+    let (key, value) = (text("propertyKey"), text("propertyValue"));
+    move |user| {
+        key.as_ref().is_none_or(|key| {
+            user.properties.iter().any(|(own_key, own_value)| {
+                own_key == key && value.as_ref().is_none_or(|value| own_value == value)
+            })
+        })
+    }
+}
+
+/// `GET /users/{username}`
+pub async fn get(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let name = local(&call, unknown)?;
+    let user = state.users.get(&name);
+    let user = user.ok_or_else(|| unknown(call.param(0)))?;
+    Ok(call.entity(&entity(&name, user)))
+}
+
+/// `POST /users`
+pub async fn create(call: Call) -> Result<Answer> {
+    let accounts: Vec<Account> = match call.read::<NewUsers>()? {
+        None => Vec::new(),
+        Some(NewUsers::One(user)) => vec![account(user)],
+        Some(NewUsers::Many(users)) => users.into_iter().map(account).collect(),
+    };
+    if accounts.is_empty() {
+        return Err(ApiError::illegal(CREATE, "users"));
+    }
+    call.service
+        .create_many_users(&call.caller, accounts, || call.deadline.put_off())
+        .await
+        .map_err(|error| map(error, creation))?;
+    Ok(CREATED)
+}
+
+/// `PUT /users/{username}`
+pub async fn update(call: Call) -> Result<Answer> {
+    let Some(body) = call.read::<NewUsers>()? else {
+        return Ok(DONE);
+    };
+    let user = body.single();
+    let user = user.ok_or_else(|| ApiError::illegal(UPDATE, call.param(0)))?;
+    let mut account = account(user);
+    // COMPAT(openfire): properties that the body omits are removed.
+    account.properties.get_or_insert_default();
+    match &account.username {
+        Some(new) if !is_path_user(&call, new) => rename(&call, account).await,
+        _ => change(&call, account).await,
+    }
+}
+
+fn is_path_user(call: &Call, name: &str) -> bool {
+    let name = Localpart::parse(name).ok();
+    name.as_ref() == call.user.local()
+}
+
+async fn change(call: &Call, account: Account) -> Result<Answer> {
+    let given = call.param(0);
+    let own = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(unknown(given)),
+        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation(error),
+        ServiceError::Invalid(_) => Some(ApiError::illegal(UPDATE, given)),
+        _ => None,
+    };
+    let name = local(call, unknown)?;
+    call.service
+        .update_user(&call.caller, name, account)
+        .await
+        .map_err(|error| map(error, own))?;
+    Ok(DONE)
+}
+
+async fn rename(call: &Call, account: Account) -> Result<Answer> {
+    let given = call.param(0);
+    let absent = |given: &str| ApiError::not_found(NOT_FOUND, "Could not find user", given);
+    let new = account.username.clone().unwrap_or_default();
+    let own = |error: &ServiceError| match error {
+        ServiceError::Refused(Refusal::UserNotFound(_)) => Some(absent(given)),
+        ServiceError::Invalid(Invalid::ShortPassword { .. }) => creation(error),
+        ServiceError::Invalid(_) => Some(ApiError::illegal(CREATE, new.clone())),
+        error => creation(error),
+    };
+    let from = local(call, absent)?;
+    call.service
+        .rename_user(&call.caller, from, account)
+        .await
+        .map_err(|error| map(error, own))?;
+    Ok(DONE)
+}
+
+/// `DELETE /users/{username}`
+pub async fn delete(call: Call) -> Result<Answer> {
+    let name = local(&call, unknown)?;
+    call.service
+        .delete_user(&call.caller, name)
+        .await
+        .map_err(|error| map(error, |error| not_found(error, call.param(0))))?;
+    Ok(DONE)
+}
+
+/// Maps a missing user to the 404 for the user in the path.
+pub fn not_found(error: &ServiceError, given: &str) -> Option<ApiError> {
+    matches!(error, ServiceError::Refused(Refusal::UserNotFound(_))).then(|| unknown(given))
+}
+
+/// Maps the errors of `POST /users`.
+fn creation(error: &ServiceError) -> Option<ApiError> {
+    match error {
+        ServiceError::Refused(Refusal::UserExists(given))
+        | ServiceError::Invalid(Invalid::Twice(given)) => {
+            Some(ApiError::conflict(EXISTS, CREATE, given))
+        }
+        ServiceError::Invalid(Invalid::Missing(_)) => Some(ApiError::illegal(CREATE, "users")),
+        ServiceError::Invalid(Invalid::Password(given)) => Some(ApiError::new(
+            StatusCode::BAD_REQUEST,
+            "PasswordIsNull",
+            "Could not create new user, because password is null",
+            given,
+        )),
+        ServiceError::Invalid(invalid @ Invalid::ShortPassword { of, .. }) => {
+            Some(ApiError::illegal(invalid.to_string(), of))
+        }
+        ServiceError::Invalid(
+            Invalid::Username(given)
+            | Invalid::Property(given)
+            | Invalid::TooLong { of: given, .. },
+        ) => Some(ApiError::illegal(CREATE, given)),
+        _ => None,
+    }
+}
+
+fn account(user: entities::User<'_>) -> Account {
+    let properties = user.properties.map(|properties| {
+        let pair = |Property { key, value }| (key.map(Cow::into_owned), value.map(Cow::into_owned));
+        properties.into_iter().map(pair).collect()
+    });
+    let password = user.password;
+    Account {
+        username: user.username.map(Cow::into_owned),
+        password: password.map(|password| Secret::new(password.into_exposed())),
+        name: user.name.map(Cow::into_owned),
+        email: user.email.map(Cow::into_owned),
+        properties,
+    }
+}
+
+/// A user as the API shows it: never with a password, always with a name.
+fn entity<'a>(username: &'a Localpart, user: &'a Stored) -> entities::User<'a> {
+    entities::User {
+        username: Some(Cow::Borrowed(username)),
+        name: Some(user.name.as_deref().unwrap_or_default().into()),
+        email: user.email.as_deref().map(Cow::Borrowed),
+        password: None,
+        properties: Some(properties(user)),
+    }
+}
+
+/// A user's custom properties.
+pub fn properties<'a>(user: &'a Stored) -> Vec<Property<'a>> {
+    let property = |(key, value): &'a (String, String)| Property {
+        key: Some(key.into()),
+        value: Some(value.into()),
+    };
+    user.properties.iter().map(property).collect()
+}

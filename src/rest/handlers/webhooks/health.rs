@@ -1,0 +1,28 @@
+//! The health check for webhooks that receive no events.
+
+use hearth_base::clock::Timestamp;
+use hearth_service::Service;
+use hearth_service::webhooks::Activity;
+use hearth_state::State;
+
+/// The longest delay of a delivery that is not reported, in seconds.
+const MAX_DELAY: u64 = 600;
+
+/// Names the webhooks that are disabled or far behind. Their URLs may hold secrets, so it uses ids.
+pub fn problems(service: &Service, state: &State) -> Option<String> {
+    let now = Timestamp::now();
+    let problems = state.webhooks.iter().filter_map(|(id, webhook)| {
+        let problem = match service.activity(webhook, state) {
+            Activity::Off => "is disabled because its receiver answered 410 Gone",
+            Activity::OfFormerLife => "is disabled since the cluster was restored or recovered",
+            Activity::Resting => "is suspended because its owner has lost access",
+            Activity::Active if webhook.standing.behind(now) > MAX_DELAY => {
+                "has undelivered events older than 10 minutes"
+            }
+            Activity::Active => return None,
+        };
+        Some(format!("webhook {id} {problem}"))
+    });
+    let problems = problems.collect::<Vec<_>>().join("; ");
+    (!problems.is_empty()).then(|| format!("{problems}; see `hearth webhook list`"))
+}

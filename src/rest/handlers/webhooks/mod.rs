@@ -1,0 +1,148 @@
+//! The JSON API for managing webhooks: `/hearth/v1/webhooks`.
+
+mod delivery;
+mod health;
+mod post;
+
+use std::time::Duration;
+
+use actix_web::http::StatusCode;
+pub use delivery::start_delivery;
+use hearth_base::clock::Timestamp;
+use hearth_service::webhooks::Activity;
+use hearth_service::{Invalid, Service, ServiceError};
+use hearth_state::webhooks::{Authorization, Settings, Webhook};
+use hearth_state::{Refusal, State};
+
+use super::api_keys::read;
+use super::feed::{kinds, position};
+use crate::bodies::DateTime;
+use crate::bodies::keys::SecretRotation;
+use crate::bodies::webhooks as body;
+use crate::bodies::webhooks::{WebhookRequest, WebhookSecret, WebhookState, Webhooks};
+use crate::request::error::{ApiError, Result, map};
+use crate::request::{Answer, Call, DONE};
+
+/// `GET /hearth/v1/webhooks`
+pub async fn list(call: Call) -> Result<Answer> {
+    let state = call.state().await?;
+    let own = state.webhooks.iter();
+    let own = own.filter(|(_, webhook)| webhook.is_changed_by(&call.caller.authority));
+    let own = own.map(|(id, webhook)| entity(&call.service, &state, id, webhook));
+    let webhooks = own.collect();
+    Ok(Answer::json_list(Webhooks { webhooks }))
+}
+
+/// `GET /hearth/v1/webhooks/{webhook}`
+pub async fn get(call: Call) -> Result<Answer> {
+    let (id, state) = (id(&call)?, call.state().await?);
+    let webhook = state.webhooks.get(id);
+    let webhook = webhook.filter(|webhook| webhook.is_changed_by(&call.caller.authority));
+    let webhook = webhook.ok_or_else(|| absent(&call))?;
+    let entity = entity(&call.service, &state, id, webhook);
+    Ok(Answer::json(StatusCode::OK, &entity))
+}
+
+/// `POST /hearth/v1/webhooks`
+pub async fn create(call: Call) -> Result<Answer> {
+    let body: WebhookRequest = read(&call)?;
+    let (settings, after) = (settings(&body)?, position(&body.after)?);
+    let created = call.service.create_webhook(&call.caller, settings, after);
+    let (id, secret) = created.await.map_err(|error| refused(error, &call))?;
+    let shown = WebhookSecret {
+        id,
+        secret: secret.expose().to_owned(),
+    };
+    Ok(Answer::json(StatusCode::CREATED, &shown))
+}
+
+/// `PUT /hearth/v1/webhooks/{webhook}`
+pub async fn update(call: Call) -> Result<Answer> {
+    let (id, body): (_, WebhookRequest) = (id(&call)?, read(&call)?);
+    let (settings, after) = (settings(&body)?, position(&body.after)?);
+    let updated = call
+        .service
+        .update_webhook(&call.caller, id, settings, after);
+    updated.await.map_err(|error| refused(error, &call))?;
+    Ok(DONE)
+}
+
+/// `DELETE /hearth/v1/webhooks/{webhook}`
+pub async fn delete(call: Call) -> Result<Answer> {
+    let deleted = call.service.delete_webhook(&call.caller, id(&call)?).await;
+    deleted.map_err(|error| refused(error, &call))?;
+    Ok(DONE)
+}
+
+/// `POST /hearth/v1/webhooks/{webhook}/rotate`
+pub async fn rotate(call: Call) -> Result<Answer> {
+    let (id, SecretRotation { overlap }) = (id(&call)?, read(&call)?);
+    let overlap = Duration::from_secs(overlap);
+    let rotated = call.service.rotate_webhook(&call.caller, id, overlap).await;
+    let secret = rotated.map_err(|error| refused(error, &call))?;
+    let shown = WebhookSecret {
+        id,
+        secret: secret.expose().to_owned(),
+    };
+    Ok(Answer::json(StatusCode::OK, &shown))
+}
+
+fn settings(body: &WebhookRequest) -> Result<Settings> {
+    let kinds = match body.types.is_empty() {
+        true => Vec::new(),
+        false => kinds(&body.types.join(","))?,
+    };
+    let url = body.url.clone();
+    let authorization = body.authorization.clone().map(Authorization);
+    Ok(Settings {
+        url,
+        kinds,
+        authorization,
+    })
+}
+
+fn id(call: &Call) -> Result<u64> {
+    call.param(0).parse().map_err(|_| absent(call))
+}
+
+fn entity(service: &Service, state: &State, id: u64, webhook: &Webhook) -> body::Webhook {
+    let (settings, standing) = (&webhook.settings, &webhook.standing);
+    let types = settings.kinds.iter().map(|kind| kind.name());
+    let activity = match service.activity(webhook, state) {
+        Activity::Active => WebhookState::Active,
+        Activity::Off => WebhookState::Off,
+        Activity::OfFormerLife => WebhookState::Restored,
+        Activity::Resting => WebhookState::Resting,
+    };
+    let failure = standing.failure.as_ref();
+    body::Webhook {
+        id,
+        url: settings.url.clone(),
+        types: types.collect(),
+        has_authorization: settings.authorization.is_some(),
+        owner: webhook.owner.name.clone(),
+        created: DateTime(webhook.created),
+        state: activity,
+        at: standing.position.to_string(),
+        behind_seconds: standing.behind(Timestamp::now()),
+        last_error: failure.map(|failure| failure.why.clone()),
+        next_try: failure.map(|failure| DateTime(failure.next)),
+    }
+}
+
+fn absent(call: &Call) -> ApiError {
+    let message = "There is no such webhook";
+    ApiError::not_found("WebhookNotFoundException", message, call.param(0))
+}
+
+fn refused(error: ServiceError, call: &Call) -> ApiError {
+    map(error, |error| match error {
+        ServiceError::Refused(Refusal::WebhookNotFound(_)) => Some(absent(call)),
+        ServiceError::Refused(Refusal::TooMany(_)) => {
+            let message = "The limit of 100 webhooks has been reached";
+            Some(ApiError::conflict("TooManyException", message, "webhooks"))
+        }
+        ServiceError::Invalid(Invalid::Webhook(why)) => Some(ApiError::illegal(*why, "")),
+        _ => None,
+    })
+}

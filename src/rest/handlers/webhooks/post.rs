@@ -1,0 +1,158 @@
+//! Sends one webhook delivery, signed according to the Standard Webhooks specification.
+//!
+//! SSRF protection: the receiver's host is resolved and checked on every attempt, and the
+//! connection uses exactly the checked address. Neither DNS rebinding nor a redirect can reach this
+//! node's internal network.
+
+use std::net::IpAddr;
+use std::time::{Duration, SystemTime};
+
+use actix_web::http::header::HttpDate;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hearth_base::addresses::{AddressList, is_public};
+use hearth_base::clock::Timestamp;
+use hearth_base::config::Webhooks;
+use hearth_http::trust;
+use hearth_state::webhooks::Webhook;
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+use ureq::Agent;
+use ureq::config::Config;
+use ureq::http::{Uri, header};
+use ureq::unversioned::resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver};
+use ureq::unversioned::transport::{Connector, NextTimeout, RustlsConnector, TcpConnector};
+
+/// Timeout of one delivery attempt.
+const PATIENCE: Duration = Duration::from_secs(15);
+
+/// The receiver's response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Answer {
+    pub status: u16,
+    /// The value of `Retry-After`, in seconds.
+    pub retry_after: Option<u64>,
+}
+
+/// A DNS resolver that rejects addresses that are neither public nor allowlisted.
+#[derive(Debug)]
+struct Guard {
+    allowed: AddressList,
+    names: DefaultResolver,
+}
+
+impl Guard {
+    fn lets(&self, address: IpAddr) -> bool {
+        is_public(address) || self.allowed.contains(address)
+    }
+}
+
+impl Resolver for Guard {
+    fn resolve(
+        &self,
+        uri: &Uri,
+        config: &Config,
+        timeout: NextTimeout,
+    ) -> Result<ResolvedSocketAddrs, ureq::Error> {
+        let found = self.names.resolve(uri, config, timeout)?;
+        match found.iter().find(|found| !self.lets(found.ip())) {
+            Some(found) => {
+                let why = format!(
+                    "{} is not a public address and is not in webhooks.allow",
+                    found.ip()
+                );
+                Err(ureq::Error::Other(why.into()))
+            }
+            None => Ok(found),
+        }
+    }
+}
+
+/// An HTTP client that follows no redirects and uses no proxies.
+///
+/// # Errors
+/// No trusted certificates can be loaded.
+pub fn agent(config: &Webhooks) -> Result<Agent, String> {
+    let guard = Guard {
+        allowed: config.allowed(),
+        names: DefaultResolver::default(),
+    };
+    let settings = Agent::config_builder()
+        .https_only(true)
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .max_redirects_will_error(false)
+        .proxy(None)
+        .max_idle_connections(0) // a pooled connection would skip the address check
+        .timeout_global(Some(PATIENCE))
+        .user_agent(concat!("hearth/", env!("CARGO_PKG_VERSION")))
+        .tls_config(trust::certificates(config.ca.as_deref())?)
+        .build();
+    let connector = ().chain(TcpConnector::default()).chain(RustlsConnector::default());
+    Ok(Agent::with_parts(settings, connector, guard))
+}
+
+/// Posts the body and blocks until the response arrives.
+///
+/// # Errors
+/// The receiver is unreachable or times out.
+pub fn post(agent: &Agent, webhook: &Webhook, id: &str, body: &str) -> Result<Answer, String> {
+    let now = Timestamp::now();
+    let mut request = agent.post(webhook.settings.url.as_str());
+    if let Some(authorization) = &webhook.settings.authorization {
+        request = request.header(header::AUTHORIZATION, authorization.0.as_str());
+    }
+    let answer = request
+        .header(header::CONTENT_TYPE, "application/json")
+        .header("webhook-id", id)
+        .header("webhook-timestamp", now.seconds().to_string())
+        .header("webhook-signature", signatures(webhook, now, id, body))
+        .send(body)
+        .map_err(|error| error.to_string())?;
+    let after = answer.headers().get(header::RETRY_AFTER);
+    Ok(Answer {
+        status: answer.status().as_u16(),
+        retry_after: after.and_then(|after| retry_after(after.to_str().ok()?, now)),
+    })
+}
+
+/// The seconds to wait for a `Retry-After` that is a number or a date (RFC 9110 §10.2.3).
+fn retry_after(value: &str, now: Timestamp) -> Option<u64> {
+    value.parse().ok().or_else(|| {
+        let date = SystemTime::from(value.parse::<HttpDate>().ok()?);
+        let date = date.duration_since(SystemTime::UNIX_EPOCH).ok()?.as_secs();
+        Some(date.saturating_sub(u64::try_from(now.seconds()).ok()?))
+    })
+}
+
+/// One signature, or two while the secret is rotated.
+fn signatures(webhook: &Webhook, now: Timestamp, id: &str, body: &str) -> String {
+    let former = webhook.former.as_ref().filter(|(_, until)| now < *until);
+    let keys = std::iter::once(&webhook.key).chain(former.map(|(key, _)| key));
+    let sign = |key: &[u8]| {
+        let mut mac = Hmac::<Sha256>::new_from_slice(key).ok()?;
+        mac.update(format!("{id}.{}.{body}", now.seconds()).as_bytes());
+        Some(format!(
+            "v1,{}",
+            STANDARD.encode(mac.finalize().into_bytes())
+        ))
+    };
+    let all: Vec<String> = keys.filter_map(|key| sign(&key.0)).collect();
+    all.join(" ")
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_inside_are_refused_unless_they_are_allowed() {
+        let lets = |allowed: &str, address: &str| {
+            let (allowed, names) = (AddressList::parse(allowed), DefaultResolver::default());
+            Guard { allowed, names }.lets(address.parse().unwrap())
+        };
+        assert!(!lets("", "127.0.0.1") && !lets("", "::ffff:10.0.0.1"));
+        assert!(lets("10.0.0.0/8", "10.0.0.1") && !lets("10.0.0.0/8", "127.0.0.1"));
+    }
+}

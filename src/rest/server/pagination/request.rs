@@ -1,0 +1,106 @@
+//! Parses the pagination parameters: `limit`, `after`, `sort`, `filter` and `fields`.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hearth_service::pagination::{Cursor, FieldPath, Filter, Sort};
+use sha2::{Digest, Sha256};
+
+use crate::request::Call;
+use crate::request::error::{ApiError, Result};
+use crate::request::path::Query;
+use crate::routes::{Endpoint, PAGE_LIMIT_MAX};
+
+#[derive(Clone, Debug)]
+pub struct PageRequest {
+    pub limit: usize,
+    pub cursor: Option<Cursor>,
+    /// `None` for the default order of the list.
+    pub sort: Option<Sort>,
+    pub filter: Filter,
+    /// Empty for all.
+    pub fields: Vec<FieldPath>,
+    pub digest: String,
+}
+
+/// Whether the client requests pagination. `limit` alone does not count on endpoints where Openfire
+/// also has it.
+pub fn are_asked(endpoint: &Endpoint, query: &Query) -> bool {
+    endpoint.pages().any(|page| query.get(page.name).is_some())
+}
+
+impl PageRequest {
+    /// `None` if the client asks for the whole list.
+    ///
+    /// # Errors
+    /// 400 if a pagination parameter is invalid.
+    pub fn of(endpoint: &Endpoint, call: &Call) -> Result<Option<Self>> {
+        let query = &call.query;
+        if !are_asked(endpoint, query) {
+            return Ok(None);
+        }
+        let text = |name| query.get(name).filter(|text| !text.is_empty());
+        let bad = |name, message: &'static str| {
+            ApiError::illegal(message, query.get(name).unwrap_or_default())
+        };
+        let limit = match text("limit") {
+            None => Some(PAGE_LIMIT_MAX),
+            Some(limit) => limit.parse().ok(),
+        };
+        let limit = limit.filter(|limit| (1..=PAGE_LIMIT_MAX).contains(limit));
+        let sort = text("sort").map(Sort::parse);
+        let has_own_limit = endpoint.query.iter().any(|own| own.name == "limit");
+        if sort.is_some() && has_own_limit {
+            return Err(bad(
+                "sort",
+                "This list cannot be sorted: it is always newest first",
+            ));
+        }
+        let filter = text("filter").map_or_else(|| Ok(Filter::default()), Filter::parse);
+        let fields = text("fields")
+            .into_iter()
+            .flat_map(|fields| fields.split(','));
+        let digest = digest(&call.path, query);
+        Ok(Some(Self {
+            limit: limit.ok_or_else(|| bad("limit", "limit must be a number from 1 to 1000"))?,
+            cursor: text("after")
+                .map(|token| cursor(token, &digest))
+                .transpose()?,
+            sort,
+            filter: filter.map_err(|error| {
+                ApiError::illegal(error.to_string(), query.get("filter").unwrap_or_default())
+            })?,
+            fields: fields.map(|field| FieldPath::parse(field.trim())).collect(),
+            digest,
+        }))
+    }
+}
+
+fn cursor(token: &str, digest: &str) -> Result<Cursor> {
+    let cursor = Cursor::read(token).ok_or_else(|| {
+        ApiError::illegal(
+            "after must come from the Link header of the previous page",
+            token,
+        )
+    })?;
+    match cursor.digest == digest {
+        true => Ok(cursor),
+        false => {
+            let message = "The other parameters must match those of the previous page";
+            Err(ApiError::illegal(message, "after"))
+        }
+    }
+}
+
+/// A digest of the parameters that decide which rows the list has, and in which order.
+fn digest(path: &str, query: &Query) -> String {
+    let mut digest = Sha256::new();
+    digest.update(path);
+    let others = query
+        .iter()
+        .filter(|(name, _)| !["after", "limit", "fields"].contains(name));
+    for part in others.flat_map(|(name, value)| [name, value]) {
+        digest.update((part.len() as u64).to_be_bytes());
+        digest.update(part);
+    }
+    URL_SAFE_NO_PAD.encode(&digest.finalize()[..6])
+}

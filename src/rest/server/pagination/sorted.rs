@@ -1,0 +1,116 @@
+//! Pages of a list in the order of `sort`, cut from a cached window where there is one.
+
+use actix_web::http::StatusCode;
+use hearth_service::pagination::{
+    Cursor, CursorVersion, RowOrder, Sort, SortCache, SortKey, SortedListId, SortedWindow,
+    WindowBuilder,
+};
+
+use super::scanner::Scanner;
+use super::{ListView, Page};
+use crate::request::error::{ApiError, Result};
+
+/// The size of a window that serves only one page, because its state is not pinned.
+const UNCACHED_WINDOW_BYTES: usize = 1 << 20;
+
+pub async fn page(list: &ListView<'_>, sort: &Sort) -> Result<Page> {
+    let (cursor, limit) = (list.request.cursor.as_ref(), list.request.limit);
+    let order = RowOrder::new(sort, CursorVersion::of(&list.state, cursor, true));
+    let mut after = cursor
+        .map(|cursor| cursor.lower_bound(&order))
+        .unwrap_or_default();
+    let abbreviated = cursor.filter(|cursor| cursor.is_abbreviated());
+    let cut = |window: &SortedWindow, after: &[u8]| {
+        let (body, last) = window.page(after, limit)?;
+        Some(Page {
+            content_type: window.envelope.content_type,
+            body,
+            next: last.map(|last| Cursor::after_sort_key(&last, &order)),
+        })
+    };
+    let (cache, id) = (&list.call.service.sort_cache, list_id(list, &order));
+    let from_window = |window: &SortedWindow| match abbreviated {
+        Some(cursor) => cut(window, window.find(cursor, &after)?),
+        None => cut(window, &after),
+    };
+    // A first page is always sorted anew: some lists have live values that are not in the state.
+    if cursor.is_some()
+        && let Some(page) = cache.find(&id, from_window)
+    {
+        return Ok(page);
+    }
+    if let Some(cursor) = abbreviated
+        && let Some(sort_key) = locate(list, &order, cursor).await?
+    {
+        after = sort_key.as_bytes().to_vec();
+    }
+    let window = build_window(list, &order, after.clone()).await?;
+    let page = cut(&window, &after).ok_or_else(|| internal_error(list))?;
+    if list.is_pinned && page.next.is_some() {
+        cache.insert(id, window);
+    }
+    Ok(page)
+}
+
+fn list_id(list: &ListView, order: &RowOrder) -> SortedListId {
+    let call = list.call;
+    let parameters = call.query.iter();
+    let parameters: Vec<_> = parameters
+        .filter(|(name, _)| !["after", "limit"].contains(name))
+        .collect();
+    let request = format!("{:?}", (&call.path, parameters, call.accept, order));
+    SortedListId::new(list.state.index, request, &call.caller)
+}
+
+/// The full sort key of the row that an abbreviated cursor points to, unless the row has changed.
+async fn locate(list: &ListView<'_>, order: &RowOrder, cursor: &Cursor) -> Result<Option<SortKey>> {
+    let (mut scanner, mut sort_key) = (Scanner::open(list).await?, SortKey::default());
+    let scan = scanner.scan(|scanned| {
+        if !scanned.key.starts_with(&cursor.key) {
+            return true;
+        }
+        order.encode(&scanned.row.field(&order.field), scanned.key, &mut sort_key);
+        !cursor.abbreviates(scanned.key.as_bytes(), sort_key.as_bytes())
+    });
+    let is_found = scan.await;
+    Ok(is_found.then_some(sort_key))
+}
+
+/// Scans the list once for the rows that follow a sort key.
+async fn build_window(
+    list: &ListView<'_>,
+    order: &RowOrder,
+    after: Vec<u8>,
+) -> Result<SortedWindow> {
+    let (_permit, max_bytes) = match list.is_pinned {
+        true => {
+            let permit = list.call.service.sort_cache.build_permit().await;
+            (permit, SortCache::WINDOW_BYTES_MAX)
+        }
+        false => (None, UNCACHED_WINDOW_BYTES),
+    };
+    let mut scanner = Scanner::open(list).await?;
+    let envelope = scanner.rows.layout().envelope();
+    let mut builder = WindowBuilder::new(envelope, after, list.request.limit, max_bytes);
+    let (mut encoder, mut sort_key) = (scanner.encoder(list.request), SortKey::default());
+    loop {
+        let scan = scanner.scan(|scanned| {
+            if scanned.matches_filter {
+                order.encode(&scanned.row.field(&order.field), scanned.key, &mut sort_key);
+                let (row, encoder) = (scanned.row, &mut encoder);
+                builder.add(&sort_key, move || row.encode(encoder));
+            }
+            !builder.is_full()
+        });
+        if !scan.await {
+            let sorted = tokio::task::spawn_blocking(move || builder.finish()).await;
+            return sorted.map_err(|_| internal_error(list));
+        }
+        let shrunk = tokio::task::spawn_blocking(move || builder.shrink()).await;
+        builder = shrunk.map_err(|_| internal_error(list))?;
+    }
+}
+
+fn internal_error(list: &ListView) -> ApiError {
+    ApiError::plain(StatusCode::INTERNAL_SERVER_ERROR, &list.call.path)
+}

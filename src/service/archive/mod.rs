@@ -1,0 +1,152 @@
+//! Queries on the message archive (MAM, XEP-0313) of a user or room: by contact, time and id.
+
+#[cfg(test)]
+mod backfill_tests;
+mod by_user;
+mod ids;
+mod reader;
+mod retention;
+#[cfg(test)]
+pub mod tests;
+mod timeline;
+mod verify;
+
+use std::io;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_state::messages::Archived;
+use hearth_state::{Ledger, State};
+use tokio::sync::Semaphore;
+
+pub use self::by_user::{Archive, Found};
+pub use self::ids::ArchiveIds;
+use self::reader::Reader;
+pub use self::retention::start_retention;
+pub use self::verify::Expected;
+use super::{Service, ServiceError};
+
+/// The maximum number of messages in one page.
+pub const PAGE_MAX: usize = 100;
+/// How many queries run at once. Each blocks a thread.
+const QUERIES_MAX: usize = 8;
+
+static QUERIES: Semaphore = Semaphore::const_new(QUERIES_MAX);
+
+/// Whose archive is read.
+#[derive(Clone, Debug)]
+pub enum Owner {
+    User(Localpart),
+    /// The room that was created at this log index.
+    Room(BareJid, u64),
+}
+
+/// The filters and paging of an archive query.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Query {
+    /// Only messages from or to this JID. A bare JID matches all resources of that user. For a
+    /// room, it is an occupant JID or a real JID.
+    pub with: Option<Jid>,
+    /// Only messages from this time on.
+    pub start: Option<Timestamp>,
+    /// Only messages up to this time.
+    pub end: Option<Timestamp>,
+    /// Only messages after all of these.
+    pub after: Vec<u64>,
+    /// Only messages before all of these.
+    pub before: Vec<u64>,
+    /// Only these messages.
+    pub ids: Vec<u64>,
+    /// Whether to page backwards from the newest message.
+    pub from_end: bool,
+    /// The page size, at most [`PAGE_MAX`]. With 0, the messages are only counted.
+    pub limit: usize,
+}
+
+/// One page of the results of a query.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Page {
+    /// The messages with their ids, oldest first.
+    pub messages: Vec<(u64, Archived)>,
+    /// Whether there are no more in this direction.
+    pub is_complete: bool,
+    /// The total number of results, if it is cheap to determine.
+    pub count: Option<usize>,
+}
+
+/// The id and time of the oldest or newest message.
+pub type End = (u64, Timestamp);
+
+#[derive(Debug, thiserror::Error)]
+pub enum ArchiveError {
+    #[error("a message that the query names is not in the archive")]
+    Unknown,
+    #[error("too many messages would have to be read; ask for a shorter time")]
+    TooMany,
+    /// The disk failed, or the archive is damaged.
+    #[error("the archive cannot be read: {0}")]
+    Damaged(#[from] io::Error),
+}
+
+impl Service {
+    /// Reads a page from an archive.
+    ///
+    /// # Errors
+    /// The inner error means that the query failed, the outer one that it could not be run.
+    pub async fn archive_page(
+        &self,
+        owner: Owner,
+        query: Query,
+    ) -> Result<Result<Page, ArchiveError>, ServiceError> {
+        let read = move |reader: Reader| reader.page(&query);
+        self.read_archive(owner, read).await
+    }
+
+    /// The oldest and the newest message in an archive.
+    ///
+    /// # Errors
+    /// As [`Service::archive_page`].
+    pub async fn archive_ends(
+        &self,
+        owner: Owner,
+    ) -> Result<Result<Option<(End, End)>, ArchiveError>, ServiceError> {
+        let read = |reader: Reader| reader.ends();
+        self.read_archive(owner, read).await
+    }
+
+    /// A view of the archive as of this state.
+    ///
+    /// # Errors
+    /// The archive index is not ready.
+    pub async fn archive(&self, state: Arc<State>) -> Result<Archive, ServiceError> {
+        let index = &self.parts.archive_index;
+        if !index.is_ready().await {
+            let why = "the archive index is still being built";
+            return Err(ServiceError::NotNow(why.into()));
+        }
+        let index = Arc::new(index.clone());
+        Ok(Archive { index, state })
+    }
+
+    async fn read_archive<T: Send + 'static>(
+        &self,
+        owner: Owner,
+        read: impl FnOnce(Reader) -> Result<T, ArchiveError> + Send + 'static,
+    ) -> Result<Result<T, ArchiveError>, ServiceError> {
+        let Archive { index, state } = self.archive(self.read().await?).await?;
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let reader = Reader {
+            ledger: Arc::clone(&self.parts.ledgers),
+            index,
+            archived: state.ledger_keys(Ledger::Archive),
+            erased: state.messages.erased.clone(),
+            times: state.messages.times.clone(),
+            backfill: state.messages.backfill.clone(),
+            archives: state.messages.archives.clone(),
+            owner,
+        };
+        let read = tokio::task::spawn_blocking(move || read(reader));
+        read.await.map_err(ServiceError::internal)
+    }
+}

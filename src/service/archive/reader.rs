@@ -1,0 +1,286 @@
+//! Reads the archive of one user or room from disk. All functions block.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use hearth_base::jid::Jid;
+use hearth_state::messages::{Archived, Archives, Backfill, Erased, Segment, Times, room_mark};
+use hearth_state::{Mark, encoding};
+use hearth_store::{FindByMark, LedgerReader, Order, Space};
+
+use super::timeline::Timeline;
+use super::{ArchiveError, End, Owner, PAGE_MAX, Page, Query};
+
+/// A page ends when its messages have this many bytes.
+const PAGE_BYTES: usize = 256 * 1024;
+/// How many messages one query may read. A query reads more than it returns only if it filters by a
+/// contact's full JID.
+const READ_MAX: usize = 5_000;
+/// Counting stops at this many messages.
+const COUNTED_MAX: usize = 10_000;
+
+/// Runs queries on the archive of one owner.
+pub struct Reader {
+    pub ledger: Arc<dyn LedgerReader>,
+    pub index: Arc<dyn FindByMark>,
+    /// The id range of all archived messages, across all users.
+    pub archived: Range<u64>,
+    pub erased: Erased,
+    pub times: Times,
+    pub backfill: Backfill,
+    pub archives: Archives,
+    pub owner: Owner,
+}
+
+impl Reader {
+    pub fn page(&self, query: &Query) -> Result<Page, ArchiveError> {
+        // An erased message is still a valid paging cursor.
+        let places = query.after.iter().chain(&query.before);
+        let places = places.filter(|id| !self.erased.contains(**id));
+        for id in places.chain(&query.ids) {
+            self.check(*id)?;
+        }
+        let segments = self.segments(query)?;
+        if !query.ids.is_empty() {
+            return self.named(query, &segments);
+        }
+        if query.limit == 0 {
+            let mark = self.mark(query.with.as_ref());
+            let all = self.find(mark, segments, Order::Ascending, COUNTED_MAX + 1)?;
+            return Ok(Page {
+                is_complete: all.is_empty(),
+                count: (all.len() <= COUNTED_MAX).then_some(all.len()),
+                ..Page::default()
+            });
+        }
+        let mut page = self.collect(query, segments)?;
+        if query.from_end {
+            page.messages.reverse();
+        }
+        let is_whole = page.is_complete && query.after.is_empty() && query.before.is_empty();
+        page.count = is_whole.then_some(page.messages.len());
+        Ok(page)
+    }
+
+    /// The oldest and the newest message.
+    pub fn ends(&self) -> Result<Option<(End, End)>, ArchiveError> {
+        let end = |order| -> Result<Option<End>, ArchiveError> {
+            let all = self.backfill.segments(self.archived.clone());
+            let found = self.find(self.mark(None), all, order, 1)?;
+            let Some(id) = found.first() else {
+                return Ok(None);
+            };
+            Ok(self.message(*id)?.map(|message| (*id, message.at)))
+        };
+        Ok(end(Order::Ascending)?.zip(end(Order::Descending)?))
+    }
+
+    /// The first messages in the direction of the query.
+    fn collect(&self, query: &Query, mut segments: Vec<Segment>) -> Result<Page, ArchiveError> {
+        let mark = self.mark(query.with.as_ref());
+        let limit = query.limit.min(PAGE_MAX);
+        let order = match query.from_end {
+            true => Order::Descending,
+            false => Order::Ascending,
+        };
+        let (mut page, mut bytes, mut read) = (Page::default(), 0, 0);
+        loop {
+            let wanted = limit + 1 - page.messages.len();
+            let ids = self.find(mark, segments.clone(), order, wanted)?;
+            for id in &ids {
+                if page.messages.len() == limit || bytes >= PAGE_BYTES {
+                    return Ok(page);
+                }
+                read += 1;
+                if read > READ_MAX {
+                    return Err(ArchiveError::TooMany);
+                }
+                if let Some(message) = self.message(*id)?.filter(|one| query.wants(one)) {
+                    bytes += message.message.stanza.len();
+                    page.messages.push((*id, message));
+                }
+            }
+            match ids.last() {
+                Some(last) if ids.len() == wanted => match order {
+                    Order::Ascending => self.keep_after(&mut segments, *last),
+                    Order::Descending => self.keep_before(&mut segments, *last),
+                },
+                _ => {
+                    page.is_complete = true;
+                    return Ok(page);
+                }
+            }
+        }
+    }
+
+    /// The messages whose ids the query lists, subject to its other filters.
+    fn named(&self, query: &Query, segments: &[Segment]) -> Result<Page, ArchiveError> {
+        let mut ids = query.ids.clone();
+        ids.sort_unstable();
+        ids.dedup();
+        ids.retain(|id| self.segment_of(segments, *id).is_some());
+        ids.sort_by_key(|id| self.segment_of(segments, *id));
+        let mut page = Page {
+            is_complete: true,
+            ..Page::default()
+        };
+        for id in ids {
+            if let Some(message) = self.message(id)?.filter(|one| query.wants(one)) {
+                page.messages.push((id, message));
+            }
+        }
+        page.count = Some(page.messages.len());
+        Ok(page)
+    }
+
+    fn mark(&self, with: Option<&Jid>) -> Mark {
+        let contact = with.map(|with| &with.bare);
+        match &self.owner {
+            Owner::User(username) => self.archives.mark(username, contact),
+            Owner::Room(room, since) => {
+                let by = with.and_then(|with| match (with.bare == *room, &with.resource) {
+                    (true, None) => None,
+                    (true, Some(_)) => Some(with.to_string()),
+                    (false, _) => Some(with.bare.to_string()),
+                });
+                room_mark(room, *since, by.as_deref())
+            }
+        }
+    }
+
+    /// Checks that the message is in the owner's archive.
+    fn check(&self, id: u64) -> Result<(), ArchiveError> {
+        let is_there = self.archived.contains(&id) && !self.erased.contains(id) && {
+            let found = self
+                .index
+                .find(self.mark(None), id..id + 1, Order::Ascending, 1)?;
+            !found.is_empty()
+        };
+        is_there.then_some(()).ok_or(ArchiveError::Unknown)
+    }
+
+    /// As [`FindByMark::find`], segment by segment and without erased messages.
+    fn find(
+        &self,
+        mark: Mark,
+        mut segments: Vec<Segment>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<u64>> {
+        if matches!(order, Order::Descending) {
+            segments.reverse();
+        }
+        let mut kept = Vec::new();
+        for mut segment in segments {
+            loop {
+                let (ids, wanted) = (self.backfill.trim(&segment), limit - kept.len());
+                if ids.is_empty() || wanted == 0 {
+                    break;
+                }
+                let found = self.index.find(mark, ids, order, wanted)?;
+                let is_kept =
+                    |id: &u64| self.backfill.is_in(&segment, *id) && !self.erased.contains(*id);
+                kept.extend(found.iter().copied().filter(is_kept));
+                match (found.last().filter(|_| found.len() == wanted), order) {
+                    (Some(last), Order::Ascending) => segment.ids.start = last + 1,
+                    (Some(last), Order::Descending) => segment.ids.end = *last,
+                    (None, _) => break,
+                }
+            }
+        }
+        Ok(kept)
+    }
+
+    /// The segments of the global archive that the query covers, oldest first.
+    fn segments(&self, query: &Query) -> io::Result<Vec<Segment>> {
+        let timeline = Timeline {
+            ledger: &*self.ledger,
+            times: &self.times,
+            backfill: &self.backfill,
+        };
+        let all = self.backfill.segments(self.archived.clone());
+        let mut segments = all.clone();
+        for id in &query.after {
+            // A message that is in no segment was purged, so it is older than everything.
+            if let Some(at) = self.segment_of(&all, *id) {
+                cut_start(&mut segments, at, id + 1);
+            }
+        }
+        for id in &query.before {
+            cut_end(&mut segments, self.segment_of(&all, *id).unwrap_or(0), *id);
+        }
+        for (segment, whole) in segments.iter_mut().zip(&all) {
+            if !segment.ids.is_empty() {
+                let timely = timeline.between(whole, query.start, query.end)?.ids;
+                segment.ids = segment.ids.start.max(timely.start)..segment.ids.end.min(timely.end);
+            }
+        }
+        Ok(segments)
+    }
+
+    fn segment_of(&self, segments: &[Segment], id: u64) -> Option<usize> {
+        let mut segments = segments.iter();
+        segments.position(|segment| self.backfill.is_in(segment, id))
+    }
+
+    fn keep_after(&self, segments: &mut [Segment], id: u64) {
+        if let Some(at) = self.segment_of(segments, id) {
+            cut_start(segments, at, id + 1);
+        }
+    }
+
+    fn keep_before(&self, segments: &mut [Segment], id: u64) {
+        if let Some(at) = self.segment_of(segments, id) {
+            cut_end(segments, at, id);
+        }
+    }
+
+    fn message(&self, id: u64) -> io::Result<Option<Archived>> {
+        message(&*self.ledger, id)
+    }
+}
+
+/// Empties the segments before the one at index `at`, and lets that one begin no earlier than `start`.
+fn cut_start(segments: &mut [Segment], at: usize, start: u64) {
+    for (index, Segment { ids, .. }) in segments.iter_mut().enumerate().take(at + 1) {
+        ids.start = ids.start.max(if index == at { start } else { ids.end });
+    }
+}
+
+/// Lets the segment at index `at` end no later than `end`, and empties those after it.
+fn cut_end(segments: &mut [Segment], at: usize, end: u64) {
+    for (index, Segment { ids, .. }) in segments.iter_mut().enumerate().skip(at) {
+        ids.end = ids.end.min(if index == at { end } else { ids.start });
+    }
+}
+
+fn message(ledger: &dyn LedgerReader, id: u64) -> io::Result<Option<Archived>> {
+    let stored = ledger.get(Space::Archive, id)?;
+    stored.map(|stored| decode(id, &stored)).transpose()
+}
+
+pub fn decode(id: u64, stored: &[u8]) -> io::Result<Archived> {
+    let damaged = |error| format!("message {id} is damaged: {error}");
+    let message = encoding::decode(stored).map_err(damaged);
+    message.map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))
+}
+
+impl Query {
+    /// Whether the message matches the query's time range and `with` filter.
+    fn wants(&self, archived: &Archived) -> bool {
+        if self.start.is_some_and(|start| archived.at < start)
+            || self.end.is_some_and(|end| archived.at > end)
+        {
+            return false;
+        }
+        let Some(with) = &self.with else {
+            return true;
+        };
+        let message = &archived.message;
+        let people = [&message.from, &message.to].into_iter();
+        people.chain(&archived.publisher).any(|jid| {
+            jid.bare == with.bare && (with.resource.is_none() || jid.resource == with.resource)
+        })
+    }
+}

@@ -1,0 +1,101 @@
+//! Finds archived messages by time, with a binary search of the archive table. All functions block.
+
+use std::io;
+use std::ops::Range;
+
+use hearth_base::clock::Timestamp;
+use hearth_state::messages::{Archived, Backfill, Segment, Times};
+use hearth_store::{LedgerReader, Order, Space};
+
+use super::reader::decode;
+
+pub struct Timeline<'a> {
+    pub ledger: &'a dyn LedgerReader,
+    pub times: &'a Times,
+    pub backfill: &'a Backfill,
+}
+
+impl Timeline<'_> {
+    /// Narrows a segment to the messages from `start` to `end`, both inclusive.
+    pub fn between(
+        &self,
+        segment: &Segment,
+        start: Option<Timestamp>,
+        end: Option<Timestamp>,
+    ) -> io::Result<Segment> {
+        let mut ids = segment.ids.clone();
+        if let Some(time) = start {
+            ids.start = self.first_since(segment, time)?;
+        }
+        if let Some(Timestamp(time)) = end {
+            ids.end = self.end_before(segment, Timestamp(time.saturating_add(1)))?;
+        }
+        Ok(Segment { ids, ..*segment })
+    }
+
+    /// The first message from that time on, or the end of the segment.
+    fn first_since(&self, segment: &Segment, time: Timestamp) -> io::Result<u64> {
+        for run in self.runs(segment) {
+            let first = self.bisect(&run, time)?;
+            if first < run.ids.end {
+                return Ok(first);
+            }
+        }
+        Ok(segment.ids.end)
+    }
+
+    /// The end of the messages before that time, or the start of the segment. A message dated by a
+    /// clock that was ahead counts as being as old as the message after it.
+    pub fn end_before(&self, segment: &Segment, time: Timestamp) -> io::Result<u64> {
+        for run in self.runs(segment).iter().rev() {
+            let end = self.bisect(run, time)?;
+            if end > run.ids.start {
+                return Ok(end);
+            }
+        }
+        Ok(segment.ids.start)
+    }
+
+    /// The parts of a segment within which timestamps never decrease.
+    fn runs(&self, segment: &Segment) -> Vec<Segment> {
+        if segment.is_backfill {
+            return vec![segment.clone()];
+        }
+        let runs = self.times.runs(segment.ids.clone()).into_iter();
+        runs.map(|ids| Segment { ids, ..*segment }).collect()
+    }
+
+    fn bisect(&self, run: &Segment, time: Timestamp) -> io::Result<u64> {
+        let Range { mut start, mut end } = run.ids;
+        while start < end {
+            let middle = start + (end - start) / 2;
+            let ids = middle..end;
+            match self.pop_first(&mut Segment { ids, ..*run })? {
+                Some((id, one)) if one.at < time => start = id + 1,
+                _ => end = middle,
+            }
+        }
+        Ok(start)
+    }
+
+    /// Reads the first message of the segment that is still on disk, and moves the segment past it.
+    pub fn pop_first(&self, segment: &mut Segment) -> io::Result<Option<(u64, Archived)>> {
+        loop {
+            let ids = self.backfill.trim(segment);
+            if ids.is_empty() {
+                return Ok(None);
+            }
+            let found = self
+                .ledger
+                .range(Space::Archive, ids, Order::Ascending, 1)?;
+            let Some((id, stored)) = found.into_iter().next() else {
+                return Ok(None);
+            };
+            let is_member = self.backfill.is_in(segment, id);
+            segment.ids.start = id + 1;
+            if is_member {
+                return Ok(Some((id, decode(id, &stored)?)));
+            }
+        }
+    }
+}

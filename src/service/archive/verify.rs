@@ -1,0 +1,98 @@
+//! Checks that imported messages are really in the archives of their owners.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_state::messages::Message;
+use hearth_state::{Mark, State};
+use hearth_store::LedgerReader;
+
+use super::timeline::Timeline;
+use super::{Archive, QUERIES};
+use crate::{Service, ServiceError};
+
+/// A message that should be in the archive.
+pub struct Expected {
+    pub at: Timestamp,
+    pub message: Message,
+    /// An index key for each archive that should list it. `None` only requires that it is stored.
+    pub marks: Vec<Option<Mark>>,
+}
+
+impl Service {
+    /// Returns for each message whether it is stored with all its index keys. This reads everything
+    /// between the oldest and the newest of them, so they should be adjacent in the import.
+    ///
+    /// # Errors
+    /// The archive cannot be read.
+    pub async fn verify_archived(
+        &self,
+        state: Arc<State>,
+        mut expected: Vec<Expected>,
+    ) -> Result<Vec<bool>, ServiceError> {
+        if expected.is_empty() {
+            return Ok(Vec::new());
+        }
+        let archive = self.archive(state).await?;
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let verify = move || -> io::Result<Vec<bool>> {
+            remove_found(&archive, &*ledger, &mut expected)?;
+            Ok(expected.iter().map(|one| one.marks.is_empty()).collect())
+        };
+        let verified = tokio::task::spawn_blocking(verify).await;
+        verified
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+}
+
+/// Removes the index keys that are found. A stored message satisfies only one of several identical
+/// expectations.
+fn remove_found(
+    archive: &Archive,
+    ledger: &dyn LedgerReader,
+    expected: &mut [Expected],
+) -> io::Result<()> {
+    let mut by_time = BTreeMap::<Timestamp, Vec<&mut Expected>>::new();
+    for one in expected {
+        by_time.entry(one.at).or_default().push(one);
+    }
+    let start = by_time.keys().next().copied();
+    let end = by_time.keys().next_back().copied();
+    let messages = &archive.state.messages;
+    let timeline = Timeline {
+        ledger,
+        times: &messages.times,
+        backfill: &messages.backfill,
+    };
+    for segment in messages.backfill.segments(messages.archived()) {
+        let mut rest = timeline.between(&segment, start, end)?;
+        while !by_time.is_empty()
+            && let Some((id, stored)) = timeline.pop_first(&mut rest)?
+        {
+            let Some(candidates) = by_time.get_mut(&stored.at) else {
+                continue;
+            };
+            let Some(found) = archive.get(id)? else {
+                continue;
+            };
+            let mut unused: Vec<_> = found.marks.into_iter().map(Some).chain([None]).collect();
+            for one in candidates.iter_mut() {
+                if one.message == stored.message {
+                    one.marks.retain(|mark| {
+                        let position = unused.iter().position(|other| other == mark);
+                        position.map(|at| unused.swap_remove(at)).is_none()
+                    });
+                }
+            }
+            candidates.retain(|one| !one.marks.is_empty());
+            if candidates.is_empty() {
+                by_time.remove(&stored.at);
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,396 @@
+//! The security audit log: queries, search and hash chain verification.
+
+mod expiry;
+pub(crate) mod text;
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+
+use hearth_state::State;
+use hearth_state::audit::{Audit, Entry};
+use hearth_store::{LedgerReader, Order, Space};
+use tokio::sync::Semaphore;
+
+use super::{Service, ServiceError};
+
+/// How many entries are read from disk at once.
+const CHUNK: usize = 512;
+/// The maximum number of entries that one query examines. Beyond that, the caller must narrow the
+/// time range.
+pub const EXAMINED_MAX: usize = 200_000;
+/// The maximum number of entries that one search examines.
+const SEARCHED_MAX: u64 = 20_000;
+/// How many queries run at once. Each blocks a thread.
+const QUERIES_MAX: usize = 4;
+/// The maximum clock skew between nodes, in milliseconds. Apart from that skew, entries are in time
+/// order.
+const SKEW: i64 = 3_600_000;
+
+static QUERIES: Semaphore = Semaphore::const_new(QUERIES_MAX);
+
+/// A filter and page for reading the audit log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Query {
+    pub username: Option<String>,
+    /// The earliest time, in milliseconds since the epoch.
+    pub from: Option<i64>,
+    /// The latest time, in milliseconds since the epoch.
+    pub to: Option<i64>,
+    /// How many entries are skipped.
+    pub offset: usize,
+    /// How many entries are returned at most.
+    pub limit: usize,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum AuditError {
+    #[error("more than {EXAMINED_MAX} entries would have to be read; ask for a shorter time")]
+    TooMany,
+    /// The disk failed, or the log is damaged.
+    #[error("the audit log cannot be read: {0}")]
+    Damaged(#[from] io::Error),
+}
+
+impl Service {
+    /// The entries that match a query, newest first. With `before`, only those with a lower id.
+    ///
+    /// # Errors
+    /// The inner error means that the log cannot be read, the outer one that the query could not be
+    /// run.
+    pub async fn audit_entries(
+        &self,
+        state: &State,
+        query: Query,
+        before: Option<u64>,
+    ) -> Result<Result<Vec<Entry>, AuditError>, ServiceError> {
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let (_kept, mut ids) = self.keep_entries(state);
+        ids.end = before.map_or(ids.end, |before| before.clamp(ids.start, ids.end));
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let read = tokio::task::spawn_blocking(move || read(ledger.as_ref(), ids, &query));
+        read.await.map_err(ServiceError::internal)
+    }
+
+    /// The newest entries that match a search, and the id from which the search can be resumed.
+    ///
+    /// # Errors
+    /// The log cannot be read.
+    pub async fn search_audit(
+        &self,
+        state: &State,
+        wanted: Search,
+        limit: usize,
+    ) -> Result<(Vec<Entry>, u64), ServiceError> {
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let (_kept, ids) = self.keep_entries(state);
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let search = move || search(ledger.as_ref(), ids, &wanted, limit);
+        let found = tokio::task::spawn_blocking(search).await;
+        found
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+
+    /// Verifies the hash chain of this node's copy of the log. Returns the number of entries.
+    ///
+    /// # Errors
+    /// The inner error names the first entry that is missing, damaged or modified. The outer one
+    /// means that the check could not be run.
+    pub async fn verify_audit(&self) -> Result<Result<u64, AuditError>, ServiceError> {
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let _kept = self.parts.backups.keep();
+        let (ledger, state) = (Arc::clone(&self.parts.ledgers), self.local());
+        let verify = move || verify(ledger.as_ref(), &state.audit);
+        let checked = tokio::task::spawn_blocking(verify).await;
+        checked.map_err(ServiceError::internal)
+    }
+
+    /// Folds the entries from id `from` onwards into a value, oldest first.
+    pub(super) async fn fold_audit<T: Send + 'static>(
+        &self,
+        state: &State,
+        from: u64,
+        mut value: T,
+        apply: fn(&mut T, &Entry),
+    ) -> Result<T, ServiceError> {
+        let _permit = QUERIES.acquire().await.map_err(ServiceError::internal)?;
+        let (_kept, mut ids) = self.keep_entries(state);
+        ids.start = ids.start.max(from).min(ids.end);
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let fold = move || {
+            let read = each_entry(ledger.as_ref(), ids, |entry| {
+                apply(&mut value, entry);
+                Ok(())
+            });
+            read.map(|()| value)
+        };
+        let folded = tokio::task::spawn_blocking(fold).await;
+        folded
+            .map_err(ServiceError::internal)?
+            .map_err(ServiceError::internal)
+    }
+
+    /// The ids of the readable entries, and a guard that keeps them from being deleted.
+    fn keep_entries(&self, state: &State) -> (impl Send + use<>, Range<u64>) {
+        let kept = self.parts.backups.keep();
+        let first = self.local().audit.first();
+        (kept, first..state.audit.last() + 1)
+    }
+}
+
+/// The criteria of an administrator's search in the log.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Search {
+    /// The user who performed the action.
+    pub by: String,
+    /// A name that the entry mentions.
+    pub about: String,
+    /// Only entries before this id; 0 for all.
+    pub before: u64,
+    /// Whether logins are left out.
+    pub only_changes: bool,
+}
+
+impl Search {
+    fn fits(&self, entry: &Entry) -> bool {
+        let text = &entry.text;
+        let details = || text.details.as_deref().unwrap_or_default();
+        let is_login = text.summary.starts_with("logged ");
+        !(self.only_changes && is_login)
+            && (self.by.is_empty() || text.username == self.by)
+            && (self.about.is_empty()
+                || mentions(&text.summary, &self.about)
+                || mentions(details(), &self.about))
+    }
+}
+
+/// Whether the text contains this name as a whole word.
+fn mentions(text: &str, name: &str) -> bool {
+    let is_part = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.');
+    text.match_indices(name).any(|(at, _)| {
+        let (before, after) = (&text[..at], &text[at + name.len()..]);
+        !before.ends_with(is_part) && !after.starts_with(is_part)
+    })
+}
+
+/// Visits the entries by or about a user, oldest first.
+///
+/// # Errors
+/// The log cannot be read, or `visit` fails.
+pub fn each_about(
+    ledger: &dyn LedgerReader,
+    ids: Range<u64>,
+    username: &str,
+    mut show: impl FnMut(&Entry) -> io::Result<()>,
+) -> io::Result<()> {
+    let is_by = |entry: &Entry| entry.text.username == username;
+    let about = Search {
+        about: username.to_owned(),
+        ..Search::default()
+    };
+    each_entry(ledger, ids, |entry| {
+        match is_by(entry) || about.fits(entry) {
+            true => show(entry),
+            false => Ok(()),
+        }
+    })
+}
+
+fn each_entry(
+    ledger: &dyn LedgerReader,
+    mut ids: Range<u64>,
+    mut visit: impl FnMut(&Entry) -> io::Result<()>,
+) -> io::Result<()> {
+    loop {
+        let found = ledger.range(Space::Audit, ids.clone(), Order::Ascending, CHUNK)?;
+        let Some((last, _)) = found.last() else {
+            return Ok(());
+        };
+        ids.start = last + 1;
+        for (id, stored) in found {
+            visit(&decode(id, &stored).map_err(io::Error::other)?)?;
+        }
+    }
+}
+
+/// The newest matching entries, and the id of the last entry examined.
+fn search(
+    ledger: &dyn LedgerReader,
+    ids: Range<u64>,
+    search: &Search,
+    limit: usize,
+) -> Result<(Vec<Entry>, u64), AuditError> {
+    let last = ids.end - 1;
+    let mut next = match search.before {
+        0 => last,
+        before => last.min(before - 1),
+    };
+    let end = next.saturating_sub(SEARCHED_MAX).max(ids.start - 1);
+    let mut found = Vec::new();
+    while next > end {
+        for entry in chunk(ledger, end + 1, next)? {
+            next = entry.id - 1;
+            if search.fits(&entry) {
+                found.push(entry);
+            }
+            if found.len() >= limit {
+                return Ok((found, next + 1));
+            }
+        }
+    }
+    Ok((found, next + 1))
+}
+
+/// The entries in `ids` that match a query, newest first.
+///
+/// # Errors
+/// See [`AuditError`].
+pub fn read(
+    ledger: &dyn LedgerReader,
+    ids: Range<u64>,
+    query: &Query,
+) -> Result<Vec<Entry>, AuditError> {
+    read_within(EXAMINED_MAX, ledger, ids, query)
+}
+
+fn read_within(
+    most: usize,
+    ledger: &dyn LedgerReader,
+    ids: Range<u64>,
+    query: &Query,
+) -> Result<Vec<Entry>, AuditError> {
+    let first = ids.start;
+    let (mut next, mut skip) = (newest(ledger, ids, query.to)?, query.offset);
+    if query.takes_all() {
+        next = next.saturating_sub(skip as u64);
+        skip = 0;
+    }
+    let (mut found, mut examined) = (Vec::new(), 0);
+    while next >= first && found.len() < query.limit {
+        for entry in chunk(ledger, first, next)? {
+            next = entry.id - 1;
+            if query.is_before(&entry) || found.len() == query.limit {
+                return Ok(found);
+            }
+            examined += 1;
+            if examined > most {
+                return Err(AuditError::TooMany);
+            }
+            if !query.matches(&entry) {
+                continue;
+            }
+            match skip {
+                0 => found.push(entry),
+                _ => skip -= 1,
+            }
+        }
+    }
+    Ok(found)
+}
+
+impl Query {
+    fn takes_all(&self) -> bool {
+        self.username.is_none() && self.from.is_none() && self.to.is_none()
+    }
+
+    fn matches(&self, entry: &Entry) -> bool {
+        let (at, by) = (entry.at.millis(), &entry.text.username);
+        self.username.as_ref().is_none_or(|name| name == by)
+            && self.from.is_none_or(|from| at >= from)
+            && self.to.is_none_or(|to| at <= to)
+    }
+
+    /// Whether this entry and all older ones are too old.
+    fn is_before(&self, entry: &Entry) -> bool {
+        let at = entry.at.millis();
+        self.from.is_some_and(|from| at < from.saturating_sub(SKEW))
+    }
+}
+
+/// The id of the newest entry that can date from `to` or earlier, found by binary search;
+/// `ids.start - 1` if there is none.
+fn newest(ledger: &dyn LedgerReader, ids: Range<u64>, to: Option<i64>) -> Result<u64, AuditError> {
+    let (mut low, mut high) = (ids.start - 1, ids.end - 1);
+    let Some(to) = to else { return Ok(high) };
+    while low < high {
+        let middle = low + (high - low).div_ceil(2);
+        if one(ledger, middle)?.at.millis() <= to.saturating_add(SKEW) {
+            low = middle;
+        } else {
+            high = middle - 1;
+        }
+    }
+    Ok(low)
+}
+
+fn one(ledger: &dyn LedgerReader, id: u64) -> Result<Entry, AuditError> {
+    let bytes = ledger.get(Space::Audit, id)?.ok_or_else(|| missing(id))?;
+    decode(id, &bytes)
+}
+
+/// Reads one chunk of entries, from id `newest` down to `first` at most, newest first.
+fn chunk(ledger: &dyn LedgerReader, first: u64, newest: u64) -> Result<Vec<Entry>, AuditError> {
+    let oldest = newest.saturating_sub(CHUNK as u64 - 1).max(first);
+    let records = ledger.range(Space::Audit, oldest..newest + 1, Order::Descending, CHUNK)?;
+    entries((oldest..=newest).rev(), records)
+}
+
+/// Decodes the entries with these ids. Fails if any is missing.
+fn entries<B: AsRef<[u8]>>(
+    ids: impl Iterator<Item = u64>,
+    records: Vec<(u64, B)>,
+) -> Result<Vec<Entry>, AuditError> {
+    let mut records = records.into_iter();
+    let entry = |id| match records.next() {
+        Some((key, bytes)) if key == id => decode(id, bytes.as_ref()),
+        _ => Err(missing(id).into()),
+    };
+    ids.map(entry).collect()
+}
+
+fn decode(id: u64, bytes: &[u8]) -> Result<Entry, AuditError> {
+    let entry = Entry::decode(bytes).map_err(|e| damaged(format!("entry {id}: {e}")))?;
+    if entry.id == id {
+        Ok(entry)
+    } else {
+        Err(damaged(format!("entry {id} has the number {}", entry.id)).into())
+    }
+}
+
+fn missing(id: u64) -> io::Error {
+    damaged(format!("entry {id} is missing"))
+}
+
+fn damaged(what: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+/// Verifies the hash chain from the oldest entry to the newest, against the hashes of the newest
+/// entry and the last expired one in the replicated state. Returns the number of entries.
+///
+/// # Errors
+/// The first entry that is missing, damaged or changed.
+pub fn verify(ledger: &dyn LedgerReader, head: &Audit) -> Result<u64, AuditError> {
+    let (mut previous, mut next) = (head.expired().hash, head.first());
+    while next <= head.last() {
+        let end = head.last().min(next + CHUNK as u64 - 1);
+        let records = ledger.range(Space::Audit, next..end + 1, Order::Ascending, CHUNK)?;
+        for entry in entries(next..=end, records)? {
+            if !entry.follows(&previous) {
+                let id = entry.id;
+                let what = format!("entry {id} does not follow from the one before it");
+                return Err(damaged(what).into());
+            }
+            previous = entry.hash;
+        }
+        next = end + 1;
+    }
+    if previous != *head.head() {
+        return Err(damaged(format!("entry {} is not the head of the log", head.last())).into());
+    }
+    Ok(head.count())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,161 @@
+//! API keys: scoped, expiring secrets that grant a subset of the administrator permissions.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use data_encoding::HEXLOWER;
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::random_bytes;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{ScramHash, Secret};
+use hearth_cluster::Quota;
+use hearth_state::keys::{Command as Change, Digest, Key};
+use hearth_state::permissions::Rights;
+use hearth_state::{Authority, Command, State};
+
+use super::permissions::{check, describe};
+use crate::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// The prefix of every key, so that secret scanners can find leaked keys.
+const PREFIX: &str = "hearth_";
+const NAME_MAX: usize = 32;
+/// The maximum time for which the old secret stays valid after a rotation.
+const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
+
+/// A key with its name.
+pub type NamedKey = (String, Arc<Key>);
+
+impl Service {
+    /// Creates a key, and returns its secret. It is shown only once.
+    ///
+    /// # Errors
+    /// [`Invalid::Key`], a key of this name exists, or there are too many.
+    pub async fn create_key(
+        &self,
+        caller: &Caller,
+        name: &str,
+        rights: Rights,
+    ) -> Result<Secret, ServiceError> {
+        check_name(name)?;
+        check(&rights)?;
+        let secret = self.new_key(caller, name)?;
+        let text = AuditText::with(format!("created API key {name}"), describe(&rights));
+        let create = Change::Create {
+            name: name.to_owned(),
+            rights,
+            secret: Digest::of(secret.expose()),
+            by: assistant(caller),
+        };
+        self.act(caller, text, Command::Keys(create)).await?;
+        Ok(secret)
+    }
+
+    /// Replaces the permissions of a key.
+    ///
+    /// # Errors
+    /// [`Invalid::Key`], or there is no such key.
+    pub async fn update_key(
+        &self,
+        caller: &Caller,
+        name: &str,
+        rights: Rights,
+    ) -> Result<(), ServiceError> {
+        check(&rights)?;
+        let text = AuditText::with(format!("changed API key {name}"), describe(&rights));
+        let name = name.to_owned();
+        let by = assistant(caller);
+        let update = Change::Update { name, rights, by };
+        self.act(caller, text, Command::Keys(update)).await
+    }
+
+    /// Gives a key a new secret and returns it. The old one stays valid for `overlap`.
+    ///
+    /// # Errors
+    /// [`Invalid::Key`], or there is no such key.
+    pub async fn rotate_key(
+        &self,
+        caller: &Caller,
+        name: &str,
+        overlap: Duration,
+    ) -> Result<Secret, ServiceError> {
+        if overlap > OVERLAP_MAX {
+            return Err(Invalid::Key("overlap is at most 30 days").into());
+        }
+        let secret = self.new_key(caller, name)?;
+        let overlap = i64::try_from(overlap.as_millis()).unwrap_or_default();
+        let rotate = Change::Rotate {
+            name: name.to_owned(),
+            secret: Digest::of(secret.expose()),
+            until: Timestamp(Timestamp::now().millis().saturating_add(overlap)),
+            by: assistant(caller),
+        };
+        let text = AuditText::new(format!("rotated API key {name}"));
+        self.act(caller, text, Command::Keys(rotate)).await?;
+        Ok(secret)
+    }
+
+    /// # Errors
+    /// There is no such key.
+    pub async fn delete_key(&self, caller: &Caller, name: &str) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("deleted API key {name}"));
+        let delete = Command::Keys(Change::Delete(name.to_owned()));
+        self.act(caller, text, delete).await
+    }
+
+    /// The key with this secret, if it can be used now and from this address.
+    pub fn verify_key(&self, state: &State, offered: &str, from: IpAddr) -> Option<NamedKey> {
+        let (name, _) = offered.strip_prefix(PREFIX)?.split_once('_')?;
+        let (key, now) = (state.keys.get(name)?, Timestamp::now());
+        let counts = !key.is_paused && key.rights.count(now, from);
+        let is_valid = counts && key.has(&Digest::of(offered), now);
+        is_valid.then(|| (name.to_owned(), Arc::clone(key)))
+    }
+
+    /// Counts a request against the key's cluster-wide rate limit. Returns the time to wait if the
+    /// limit is reached.
+    pub async fn count_request(&self, name: &str, key: &Key) -> Option<Duration> {
+        let rate = key.rights.rate?;
+        let quota = Quota {
+            requests: rate.requests,
+            window: Duration::from_secs(rate.seconds.into()),
+        };
+        self.parts.cluster.spend(name, quota).await
+    }
+
+    fn new_key(&self, caller: &Caller, name: &str) -> Result<Secret, ServiceError> {
+        let seed = self.seed(caller, b"API key")?;
+        let text = format!("{PREFIX}{name}_{}", HEXLOWER.encode(&seed));
+        Ok(Secret::new(text))
+    }
+
+    /// The bytes of a new secret. A retry with the same idempotency key gets the same bytes, since
+    /// the first response may have been lost.
+    pub(crate) fn seed(&self, caller: &Caller, what: &[u8]) -> Result<Vec<u8>, ServiceError> {
+        let Some(key) = caller.key else {
+            let random = random_bytes::<32>();
+            return Ok(random.map_err(ServiceError::internal)?.to_vec());
+        };
+        let state = self.local();
+        let secret = state.properties.cluster_key();
+        let text = [&key.id.as_bytes()[..], &key.fingerprint, what].concat();
+        Ok(ScramHash::Sha256.hmac(secret.as_bytes(), &text))
+    }
+}
+
+/// The delegated administrator behind a caller, directly or as the creator of its API key.
+fn assistant(caller: &Caller) -> Option<Localpart> {
+    match &caller.authority {
+        Authority::Assistant(name) => Some(name.clone()),
+        _ => caller.api_key.as_ref()?.1.by.clone(),
+    }
+}
+
+fn check_name(name: &str) -> Result<(), Invalid> {
+    let is_legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+    if name.is_empty() || name.len() > NAME_MAX || name == "self" || !name.chars().all(is_legal) {
+        let rule = "a name must have 1 to 32 characters: lowercase letters, digits and -; self is reserved";
+        return Err(Invalid::Key(rule));
+    }
+    Ok(())
+}

@@ -1,0 +1,199 @@
+//! API authentication: administrators and delegated administrators by password, or any caller by
+//! the shared secret.
+//!
+//! Verifying a password costs a slow hash, so a verified password is cached for a while, as an HMAC
+//! under a key that only this process has. A cache entry is valid only while the account has the
+//! same password, still has its permissions, and is not locked.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use hearth_base::addresses::AddressList;
+use hearth_base::clock::Timestamp;
+use hearth_base::config::Hashing;
+use hearth_base::ids::{self, NoRandomness};
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::scopes::Scope;
+use hearth_base::secrets::{Secret, Verifier};
+use hearth_state::State;
+use hearth_state::permissions::Rights;
+use hmac::{Hmac, Mac};
+use sha2::Sha256;
+
+use crate::properties::{API_ALLOWED_IPS, API_ENABLED, API_SECRET};
+use crate::{Service, ServiceError};
+
+type Digest = [u8; 32];
+
+/// A cache of recently verified passwords.
+#[derive(Debug)]
+pub struct Credentials {
+    key: Digest,
+    most: usize,
+    lifetime: Duration,
+    verified: Mutex<HashMap<Digest, (Instant, Verifier)>>,
+}
+
+impl Credentials {
+    /// # Errors
+    /// The operating system's random number generator failed.
+    pub fn new(config: &Hashing) -> Result<Self, NoRandomness> {
+        Ok(Self {
+            key: ids::random_bytes()?,
+            most: config.remembered,
+            lifetime: config.remembered_for(),
+            verified: Mutex::default(),
+        })
+    }
+
+    fn digest(&self, name: &str, password: &str) -> Option<Digest> {
+        let mut mac = Hmac::<Sha256>::new_from_slice(&self.key).ok()?;
+        mac.update(&(name.len() as u64).to_be_bytes());
+        mac.update(name.as_bytes());
+        mac.update(password.as_bytes());
+        Some(mac.finalize().into_bytes().into())
+    }
+
+    fn is_remembered(&self, digest: &Digest, verifier: &Verifier) -> bool {
+        let Ok(verified) = self.verified.lock() else {
+            return false;
+        };
+        verified.get(digest).is_some_and(|(since, remembered)| {
+            remembered == verifier && since.elapsed() < self.lifetime
+        })
+    }
+
+    /// Caches a password. A full cache is cleared first.
+    fn remember(&self, digest: Digest, verifier: Verifier) {
+        let Ok(mut verified) = self.verified.lock() else {
+            return;
+        };
+        if verified.len() >= self.most {
+            verified.clear();
+        }
+        if self.most > 0 {
+            verified.insert(digest, (Instant::now(), verifier));
+        }
+    }
+}
+
+/// Whether a user of this server is an administrator.
+pub fn is_admin(state: &State, jid: &BareJid) -> bool {
+    state.properties.is_admin(jid)
+}
+
+/// An administrator or delegated administrator of this server.
+#[derive(Clone, Debug)]
+pub struct Operator {
+    pub name: Localpart,
+    /// The permissions of a delegated administrator; `None` for an administrator, who can do
+    /// everything.
+    pub rights: Option<Arc<Rights>>,
+}
+
+impl Operator {
+    pub fn has(&self, scope: Scope) -> bool {
+        self.rights
+            .as_ref()
+            .is_none_or(|rights| rights.allow(scope))
+    }
+}
+
+/// The account that a login names.
+struct Login<'s> {
+    name: Localpart,
+    verifier: &'s Verifier,
+    /// `None` if the user has no administrative access.
+    operator: Option<Operator>,
+}
+
+impl Service {
+    /// The operator with this name, if the account is not locked and has administrative access from
+    /// this address.
+    pub fn operator(&self, state: &State, name: &Localpart, from: IpAddr) -> Option<Operator> {
+        let user = state.users.get(name)?;
+        if state.lockouts.contains(name) {
+            return None;
+        }
+        let operator = |rights| Operator {
+            name: name.clone(),
+            rights,
+        };
+        if is_admin(state, &self.jid(name)) {
+            return Some(operator(None));
+        }
+        let rights = user.rights.clone()?;
+        let counts = rights.count(Timestamp::now(), from);
+        counts.then(|| operator(Some(rights)))
+    }
+
+    fn login<'s>(&self, state: &'s State, name: &str, from: IpAddr) -> Option<Login<'s>> {
+        let name = Localpart::parse(name).ok()?;
+        let user = state.users.get(&name)?;
+        Some(Login {
+            operator: self.operator(state, &name, from),
+            name,
+            verifier: &user.verifier,
+        })
+    }
+
+    /// Authenticates an operator against the cache of recently verified passwords.
+    pub fn remembered_operator(
+        &self,
+        state: &State,
+        (name, password): (&str, &str),
+        from: IpAddr,
+    ) -> Option<Operator> {
+        let login = self.login(state, name, from)?;
+        let digest = self.credentials.digest(&login.name, password)?;
+        let is_remembered = self.credentials.is_remembered(&digest, login.verifier);
+        login.operator.filter(|_| is_remembered)
+    }
+
+    /// Authenticates an operator by name and password.
+    ///
+    /// An unknown name takes just as long, so that timing does not reveal which accounts exist.
+    ///
+    /// # Errors
+    /// [`ServiceError::Overloaded`]
+    pub async fn verify_operator(
+        &self,
+        state: &State,
+        (name, password): (&str, &str),
+        from: IpAddr,
+    ) -> Result<Option<Operator>, ServiceError> {
+        let login = self.login(state, name, from);
+        let name = login.as_ref().map_or(name, |login| login.name.as_str());
+        let is_right = self.is_password(state, name, Secret::new(password)).await?;
+        let Some(login) = login.filter(|_| is_right) else {
+            return Ok(None);
+        };
+        let verifier = login.verifier.clone();
+        let Some(operator) = login.operator else {
+            return Ok(None);
+        };
+        if let Some(digest) = self.credentials.digest(&operator.name, password) {
+            self.credentials.remember(digest, verifier);
+        }
+        Ok(Some(operator))
+    }
+
+    /// Whether this address is on the API's allowlist.
+    pub fn allows_address(&self, state: &State, address: IpAddr) -> bool {
+        let allowed = API_ALLOWED_IPS.get(state).as_str();
+        AddressList::parse(allowed).allows(address)
+    }
+
+    /// Whether the API is enabled. Any value other than `true` disables it.
+    pub fn api_enabled(&self, state: &State) -> bool {
+        API_ENABLED.get(state)
+    }
+
+    /// Whether this is the shared secret. An empty string never matches.
+    pub fn verify_secret(&self, state: &State, offered: &str) -> bool {
+        let secret = API_SECRET.get(state);
+        secret.is_some_and(|secret| Secret::new(secret).matches(offered))
+    }
+}

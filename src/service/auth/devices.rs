@@ -1,0 +1,165 @@
+//! User devices and their FAST tokens (XEP-0484), with which clients log in without a password:
+//! issuing and revocation.
+//!
+//! Only the cluster can compute a token's secret. It is derived from the cluster key, the user, the
+//! device, and the token number in the state.
+
+use std::sync::Arc;
+
+use data_encoding::BASE64URL_NOPAD;
+use hearth_base::clock::Timestamp;
+use hearth_base::ids::random_bytes;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{ScramHash, Secret};
+use hearth_state::devices::{
+    Command as Change, Device, DeviceLogin, Ending, Shown, Signed, Token, Visit,
+};
+use hearth_state::sessions::Session;
+use hearth_state::{Command, State};
+use uuid::Uuid;
+
+use crate::properties::TOKEN_DAYS;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+const HOUR: i64 = 60 * 60 * 1000;
+const DAY: i64 = 24 * HOUR;
+
+/// A token and its secret.
+pub type KnownToken = (Token, Secret);
+
+impl Service {
+    /// The lifetime of a new token in milliseconds; `None` if no tokens are issued.
+    pub fn token_lifetime(&self) -> Option<i64> {
+        let state = self.local();
+        let days = Some(TOKEN_DAYS.get(&state)).filter(|days| *days > 0);
+        days.filter(|_| state.nodes.format() >= 2)
+            .map(|days| days * DAY)
+    }
+
+    /// The tokens of a device, possibly including expired ones.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn tokens(
+        &self,
+        username: &str,
+        device: Uuid,
+    ) -> Result<Vec<KnownToken>, ServiceError> {
+        let state = self.read().await?;
+        let found = state.devices.get(username, device).into_iter();
+        let tokens = found.flat_map(Device::tokens);
+        let known = |token: &Token| (*token, text(&state, username, device, token));
+        Ok(tokens.map(known).collect())
+    }
+
+    /// Issues a token for a device that requests one, or whose token is due for rotation. If the
+    /// directory does not expose password changes, only a login with the password extends the
+    /// expiry.
+    pub fn new_token(
+        &self,
+        username: &str,
+        device: Uuid,
+        wanted: Option<Signed>,
+        used: Option<&Token>,
+    ) -> Option<KnownToken> {
+        let (lifetime, now) = (self.token_lifetime()?, Timestamp::now());
+        let state = self.local();
+        let entry = state
+            .users
+            .get(username)
+            .and_then(|user| user.entry.as_ref());
+        let is_fixed = state.properties.has_directory()
+            && entry.is_some_and(|entry| !entry.shows_password_changes());
+        let is_old =
+            |token: &&Token| !is_fixed && token.ends.0 - now.0 < lifetime - DAY.min(lifetime / 4);
+        let ends = Timestamp(now.0 + lifetime);
+        let signed = wanted.or_else(|| used.filter(is_old).map(|token| token.signed))?;
+        let token = Token {
+            number: u64::from_be_bytes(random_bytes().ok()?),
+            signed,
+            ends: used
+                .filter(|_| is_fixed)
+                .map_or(ends, |used| used.ends.min(ends)),
+            count: None,
+        };
+        let text = text(&state, username, device, &token);
+        Some((token, text))
+    }
+
+    /// The device's last session, if it still exists.
+    pub fn session_of_device(&self, username: &str, device: Uuid) -> Option<Arc<Session>> {
+        let state = self.local();
+        let serial = state.devices.get(username, device)?.session;
+        let mut sessions = state.sessions.of(username);
+        sessions.find(|one| one.serial == serial).cloned()
+    }
+
+    /// Records the login of a device that opens no new session, unless there is nothing new to
+    /// record.
+    ///
+    /// # Errors
+    /// Its token has been revoked or has expired meanwhile, or the cluster is unavailable.
+    pub async fn note_device(
+        &self,
+        user: &Localpart,
+        login: DeviceLogin,
+        session: Option<u64>,
+    ) -> Result<(), ServiceError> {
+        let state = self.local();
+        let device = state.devices.get(user, login.id);
+        if !is_news(device, &login, session) {
+            return Ok(());
+        }
+        let visit = Visit {
+            user: user.clone(),
+            login,
+            session,
+        };
+        let command = Command::Devices(Change::LogIn(visit));
+        self.act_alone(command).await.map(drop)
+    }
+
+    /// Revokes one device of a user, or all of them. Their sessions are closed, and they need the
+    /// password again.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    pub async fn end_devices(
+        &self,
+        caller: &Caller,
+        user: Localpart,
+        device: Option<Uuid>,
+    ) -> Result<(), ServiceError> {
+        let text = match device {
+            None => AuditText::new(format!("ended all devices of {user}")),
+            Some(id) => AuditText::with(format!("ended a device of {user}"), format!("id = {id}")),
+        };
+        let end = Change::End(Ending { user, device });
+        self.act(caller, text, Command::Devices(end)).await
+    }
+}
+
+fn text(state: &State, username: &str, device: Uuid, token: &Token) -> Secret {
+    let Token { number, signed, .. } = token;
+    let about = format!("token {number} {signed:?} of {device} {username}");
+    let key = state.properties.cluster_key().as_bytes();
+    let bytes = ScramHash::Sha256.hmac(key, about.as_bytes());
+    Secret::new(BASE64URL_NOPAD.encode(&bytes))
+}
+
+/// Whether the login has to be replicated, because it changes which tokens are valid or shows that
+/// the device is in use.
+fn is_news(device: Option<&Device>, login: &DeviceLogin, session: Option<u64>) -> bool {
+    let ends_others = |shown: &Shown| {
+        let mut tokens = device.into_iter().flat_map(Device::tokens);
+        let is_newest = tokens.next().is_some_and(|new| new.number == shown.number);
+        is_newest && tokens.next().is_some()
+    };
+    let changes = |shown: &Shown| shown.is_last || ends_others(shown);
+    let is_old = |device: &Device| Timestamp::now().0 - device.last_login.0 > HOUR;
+    let is_unknown =
+        |session| device.is_none_or(|device: &Device| device.session != session || is_old(device));
+    login.given.is_some()
+        || login.shown.as_ref().is_some_and(changes)
+        || session.is_some_and(is_unknown)
+}

@@ -1,0 +1,149 @@
+//! Failed logins on any protocol: they are counted, audited and, after too many, throttled.
+
+use std::net::IpAddr;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use hearth_base::config;
+use hearth_base::single_line::one_line;
+use hearth_base::telemetry::metrics::Bound;
+use hearth_state::Command;
+use hearth_state::audit::Command as Audit;
+
+use super::throttle::Throttle;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// The name of callers with the shared secret in the audit log.
+pub const SECRET_HOLDER: &str = "REST API";
+
+/// The maximum length of the name in the audit entry, in characters.
+const NAME_MAX: usize = 64;
+/// How many failed logins this node audits per minute. Audit entries are long-lived, so guessing
+/// from many addresses must not be able to fill the disks.
+const NOTED_MAX: u32 = 60;
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// The failed logins of this node.
+#[derive(Debug)]
+pub struct FailedLogins {
+    throttle: Throttle,
+    noted: Mutex<Noted>,
+}
+
+/// Limits the rate at which failed logins are written to the audit log.
+#[derive(Debug)]
+struct Noted {
+    since: Instant,
+    /// How many were written in the current window.
+    count: u32,
+    /// How many were omitted since the last one that was written.
+    left_out: u32,
+}
+
+impl Noted {
+    /// If this failure should be written, returns how many were omitted before it.
+    fn next(&mut self, is_news: bool) -> Option<u32> {
+        if self.since.elapsed() >= MINUTE {
+            (self.since, self.count) = (Instant::now(), 0);
+        }
+        if !is_news || self.count == NOTED_MAX {
+            self.left_out = self.left_out.saturating_add(1);
+            return None;
+        }
+        self.count += 1;
+        Some(std::mem::take(&mut self.left_out))
+    }
+}
+
+impl FailedLogins {
+    pub fn new(config: &config::Throttle) -> Self {
+        let noted = Noted {
+            since: Instant::now(),
+            count: 0,
+            left_out: 0,
+        };
+        Self {
+            throttle: Throttle::new(config),
+            noted: Mutex::new(noted),
+        }
+    }
+
+    /// Counts a failure. Repeated failures of one client are audited once per window.
+    fn count(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+        let is_news = self.throttle.failed(address, name);
+        let mut noted = self.noted.lock().unwrap_or_else(PoisonError::into_inner);
+        noted.next(is_news)
+    }
+}
+
+impl Service {
+    /// How many seconds a client must wait because too many logins from its address or for this
+    /// name have failed.
+    pub fn login_wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+        self.failed_logins.throttle.wait(address, name)
+    }
+
+    /// Counts a failed login and writes it to the audit log. If the client is already throttled, it
+    /// does neither and returns the seconds to wait. `name` is `None` for a wrong shared secret.
+    /// `via` is the protocol.
+    pub async fn login_failed(
+        &self,
+        address: IpAddr,
+        name: Option<&str>,
+        via: &'static str,
+    ) -> Option<u32> {
+        if let Some(seconds) = self.login_wait(address, name) {
+            Bound::Logins.hit();
+            return Some(seconds);
+        }
+        tracing::warn!(%address, via, "a login failed");
+        if let Some(left_out) = self.failed_logins.count(address, name) {
+            let name = name.unwrap_or(SECRET_HOLDER);
+            let noted = self.note_failed_login(name, address, via, left_out).await;
+            // Without a quorum, the warning above is the only record.
+            if let Err(error) = noted {
+                tracing::warn!(%error, "a failed login is not in the audit log");
+            }
+        }
+        None
+    }
+
+    /// Audits a failed login, with the number of earlier ones that were omitted.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn note_failed_login(
+        &self,
+        name: &str,
+        address: IpAddr,
+        via: &'static str,
+        left_out: u32,
+    ) -> Result<(), ServiceError> {
+        let name = one_line(name.chars().take(NAME_MAX).collect());
+        let caller = Caller::new(&name, address, via);
+        let summary = format!("Failed {via} login attempt");
+        let text = match left_out {
+            0 => AuditText::new(summary),
+            more => AuditText::with(summary, format!("{more} more before it are not listed")),
+        };
+        self.act(&caller, text, Command::Audit(Audit::Note)).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_does_not_fill_the_audit_log() {
+        let failed = FailedLogins::new(&config::Throttle::default());
+        let from = |last: u8| IpAddr::from([192, 0, 2, last]);
+        assert_eq!(failed.count(from(0), Some("ann")), Some(0));
+        for _ in 0..20 {
+            assert_eq!(failed.count(from(0), Some("ann")), None);
+        }
+        assert_eq!(failed.count(from(1), Some("ann")), Some(20));
+        let noted = (2..=255).filter_map(|last| failed.count(from(last), None));
+        assert_eq!(noted.count(), NOTED_MAX as usize - 2);
+    }
+}

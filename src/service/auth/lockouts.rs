@@ -1,0 +1,38 @@
+//! Account lockouts, which block all logins to an account.
+
+use hearth_base::jid::Localpart;
+use hearth_state::Command;
+use hearth_state::lockouts::Command as Lockout;
+
+use crate::{AuditText, Caller, Service, ServiceError};
+
+impl Service {
+    /// Locks an account and ends its sessions.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    pub async fn lock_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::with(
+            format!("locked out user {username}"),
+            "start time = now, end time = never",
+        );
+        let command = Command::Lockouts(Lockout::Lock(username));
+        self.act(caller, text, command).await
+    }
+
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    pub async fn unlock_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("unlocked user {username}"));
+        let command = Command::Lockouts(Lockout::Unlock(username));
+        self.act(caller, text, command).await
+    }
+}

@@ -1,0 +1,205 @@
+//! User authentication for all protocols: passwords, SCRAM credentials, hash upgrades and lockouts.
+//!
+//! Every XMPP login does a linearizable read, so an account, password or lockout that another node
+//! has just acknowledged applies here too.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{Credential, ScramHash, Secret, Verifier};
+use hearth_state::users::{Command as Users, Strengthening, User};
+use hearth_state::{Command, State};
+use tokio::time::timeout;
+
+use crate::ldap::Verdict;
+use crate::properties::{CHANNEL_BINDING, SCRAM_SHA_256_ALWAYS};
+use crate::{Service, ServiceError};
+
+/// The maximum delay that a hash upgrade may add to a login.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+impl Service {
+    /// The hashes of the SCRAM mechanisms to offer a client, strongest first, based on the account
+    /// that it names.
+    ///
+    /// There are none for LDAP directory users, since only the directory knows their passwords.
+    /// Most clients try only SCRAM if it is offered, so while a directory is configured it is not
+    /// offered to a client that names no account.
+    pub async fn scram_hashes(&self, name: Option<&str>) -> Vec<ScramHash> {
+        let state = match name {
+            // If the linearizable read fails, the login itself will report that.
+            Some(_) => self.read().await.unwrap_or_else(|_| self.local()),
+            // The result depends on all accounts, so a slightly stale state is good enough.
+            None => self.local(),
+        };
+        let is_there = match name {
+            Some(name) => self
+                .looks_like(&state, name)
+                .is_some_and(|user| user.entry.is_some()),
+            None => state.properties.has_directory(),
+        };
+        if is_there {
+            return Vec::new();
+        }
+        let keys = name.map(|name| self.keys(&state, name));
+        let is_for_all = state.users.without_sha256() == 0 || SCRAM_SHA_256_ALWAYS.get(&state);
+        let can_use = |hash: &ScramHash| match &keys {
+            Some(keys) => keys.has(*hash),
+            None => *hash == ScramHash::Sha1 || is_for_all,
+        };
+        let all = [ScramHash::Sha256, ScramHash::Sha1];
+        all.into_iter().filter(can_use).collect()
+    }
+
+    /// Whether TLS channel binding is enabled.
+    pub fn binds_channels(&self) -> bool {
+        CHANNEL_BINDING.get(&self.local())
+    }
+
+    /// The credential of an account for a SCRAM mechanism. If there is none, a decoy that matches
+    /// no password.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn credential(
+        &self,
+        name: &str,
+        hash: ScramHash,
+    ) -> Result<Credential, ServiceError> {
+        let state = self.read().await?;
+        let nobody = || {
+            let secret = state.properties.cluster_key();
+            Credential::of_nobody(hash, name, secret.as_bytes(), self.scram_iterations())
+        };
+        let keys = self.keys(&state, name);
+        Ok(keys.credential(hash).cloned().unwrap_or_else(nobody))
+    }
+
+    /// The SCRAM credentials of an account. An unknown name gets decoy credentials, which are the
+    /// same on every node and every time, resemble those of a real account, and match no password.
+    /// This prevents username enumeration.
+    fn keys(&self, state: &State, name: &str) -> Verifier {
+        if let Some(user) = state.users.get(name) {
+            return user.verifier.clone();
+        }
+        let secret = state.properties.cluster_key().as_bytes();
+        match self.looks_like(state, name) {
+            Some(user) => user.verifier.imitated(name, secret),
+            None => Verifier::nobody(self.scram_iterations()),
+        }
+    }
+
+    /// The account with this name or, for an unknown name, the account that its decoy imitates.
+    fn looks_like<'s>(&self, state: &'s State, name: &str) -> Option<&'s Arc<User>> {
+        let secret = state.properties.cluster_key().as_bytes();
+        let seed = || ScramHash::Sha256.hmac(secret, format!("looks like {name}").as_bytes());
+        let own = state.users.get(name);
+        own.or_else(|| state.users.any(&seed()))
+    }
+
+    /// Verifies the password of an account. It takes just as long if there is no such account.
+    ///
+    /// # Errors
+    /// [`ServiceError::Overloaded`], or the cluster is unavailable.
+    pub async fn verify_user(&self, name: &str, password: Secret) -> Result<Verdict, ServiceError> {
+        let state = self.read().await?;
+        match self.is_password_there(&state, name, &password).await? {
+            Some(verdict) => Ok(verdict),
+            None => Ok(self.is_local_password(&state, name, password).await?.into()),
+        }
+    }
+
+    /// Verifies a password against this state. An account that has only a weak hash gets a hash
+    /// upgrade, since its password is known at this point.
+    ///
+    /// # Errors
+    /// [`ServiceError::Overloaded`]
+    pub(crate) async fn is_password(
+        &self,
+        state: &State,
+        name: &str,
+        password: Secret,
+    ) -> Result<bool, ServiceError> {
+        match self.is_password_there(state, name, &password).await? {
+            Some(verdict) => Ok(verdict == Verdict::Accepted),
+            None => self.is_local_password(state, name, password).await,
+        }
+    }
+
+    async fn is_local_password(
+        &self,
+        state: &State,
+        name: &str,
+        password: Secret,
+    ) -> Result<bool, ServiceError> {
+        let keys = self.keys(state, name);
+        let hasher = &self.parts.hasher;
+        let is_right = hasher.verify(keys.clone(), password.clone()).await?;
+        if !is_right || !state.users.contains(name) {
+            return Ok(false);
+        }
+        if !keys.has(ScramHash::Sha256) {
+            let strengthened = timeout(PATIENCE, self.strengthen(name, keys, password)).await;
+            if !matches!(strengthened, Ok(Ok(()))) {
+                tracing::debug!("the hash upgrade failed and will be retried at the next login");
+            }
+        }
+        Ok(true)
+    }
+
+    async fn strengthen(
+        &self,
+        name: &str,
+        old: Verifier,
+        password: Secret,
+    ) -> Result<(), ServiceError> {
+        // Older nodes do not know the command.
+        if self.local().nodes.format() < 2 {
+            return Ok(());
+        }
+        let (hasher, iterations) = (&self.parts.hasher, self.scram_iterations());
+        let new = hasher.strengthen(old.clone(), password, iterations).await?;
+        let (Ok(username), Some(new)) = (Localpart::parse(name), new) else {
+            return Ok(());
+        };
+        self.replace_keys(Strengthening { username, old, new })
+            .await
+    }
+
+    async fn replace_keys(&self, better: Strengthening) -> Result<(), ServiceError> {
+        self.act_repeatedly(Command::Users(Users::Strengthen(better)))
+            .await
+    }
+
+    /// Adds SCRAM-SHA-256 credentials that a client has derived from its password (XEP-0480). The
+    /// client has logged in with `weak`; nothing happens if the account's credentials have changed
+    /// since.
+    pub async fn add_keys(&self, username: &Localpart, weak: &Credential, better: Credential) {
+        let state = self.local();
+        let old = state.users.get(username).map(|user| user.verifier.clone());
+        let is_same = |old: &Verifier| {
+            !old.has(ScramHash::Sha256) && old.credential(weak.hash()) == Some(weak)
+        };
+        let Some(old) = old.filter(|old| is_same(old) && state.nodes.format() >= 2) else {
+            return;
+        };
+        let better = Strengthening {
+            username: username.clone(),
+            old,
+            new: Verifier::new(better, Some(weak.clone())),
+        };
+        if !matches!(
+            timeout(PATIENCE, self.replace_keys(better)).await,
+            Ok(Ok(()))
+        ) {
+            tracing::debug!("the hash upgrade failed and will be retried at the next login");
+        }
+    }
+
+    /// Whether the account is locked out. Call it after verifying the password, which brings this
+    /// node up to date.
+    pub fn is_locked(&self, name: &Localpart) -> bool {
+        self.local().lockouts.contains(name)
+    }
+}

@@ -1,0 +1,126 @@
+//! Throttles failed logins to prevent password guessing.
+//!
+//! Each node counts failures by address and by name, in fixed time windows.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use hearth_base::config;
+
+/// How many characters of a name are significant.
+const NAME_MAX: usize = 256;
+
+#[derive(Debug)]
+pub struct Throttle {
+    window: Duration,
+    per_address: u32,
+    per_name: u32,
+    remembered: usize,
+    failures: Mutex<HashMap<Key, (Instant, u32)>>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Key {
+    Address(IpAddr),
+    Name(String),
+}
+
+impl Key {
+    fn name(name: &str) -> Self {
+        Self::Name(
+            name.chars()
+                .take(NAME_MAX)
+                .collect::<String>()
+                .to_lowercase(),
+        )
+    }
+}
+
+impl Throttle {
+    /// A limit of 0 in `config` means unlimited.
+    pub fn new(config: &config::Throttle) -> Self {
+        let limit = |most: u32| if most == 0 { u32::MAX } else { most };
+        Self {
+            window: config.window(),
+            per_address: limit(config.per_address),
+            per_name: limit(config.per_name),
+            remembered: config.remembered,
+            failures: Mutex::default(),
+        }
+    }
+
+    /// How many seconds a client must wait before its next attempt; `None` if it is not throttled.
+    pub fn wait(&self, address: IpAddr, name: Option<&str>) -> Option<u32> {
+        let failures = self.failures.lock().ok()?;
+        let over = |key: &Key, most: u32| {
+            let (since, count) = failures.get(key)?;
+            let left = self.window.checked_sub(since.elapsed())?;
+            (*count >= most).then(|| u32::try_from(left.as_secs()).unwrap_or(u32::MAX).max(1))
+        };
+        let by_name = name.and_then(|name| over(&Key::name(name), self.per_name));
+        over(&Key::Address(address), self.per_address).max(by_name)
+    }
+
+    /// Counts a failed login, and returns whether it is the first in this window for the address or
+    /// the name. If the table is full, expired entries are evicted, or all if that is not enough.
+    pub fn failed(&self, address: IpAddr, name: Option<&str>) -> bool {
+        let Ok(mut failures) = self.failures.lock() else {
+            return false;
+        };
+        if failures.len() >= self.remembered {
+            failures.retain(|_, (since, _)| since.elapsed() < self.window);
+        }
+        if failures.len() >= self.remembered {
+            failures.clear();
+        }
+        let mut is_first = false;
+        let name = name.map(Key::name).into_iter();
+        for key in name.chain([Key::Address(address)]) {
+            let entry = failures.entry(key).or_insert((Instant::now(), 0));
+            if entry.0.elapsed() >= self.window {
+                *entry = (Instant::now(), 0);
+            }
+            entry.1 = entry.1.saturating_add(1);
+            is_first |= entry.1 == 1;
+        }
+        is_first
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn throttle(window_s: u64) -> Throttle {
+        Throttle::new(&config::Throttle {
+            window_s,
+            per_address: 3,
+            per_name: 2,
+            remembered: 100,
+        })
+    }
+
+    #[test]
+    fn an_address_and_a_name_must_wait_after_many_failures() {
+        let throttle = throttle(60);
+        let (here, there) = (IpAddr::from([127, 0, 0, 1]), IpAddr::from([127, 0, 0, 2]));
+        assert!(throttle.failed(here, Some("Ann")));
+        assert_eq!(throttle.wait(here, Some("ann")), None);
+        assert!(!throttle.failed(here, Some("ann")));
+        assert!(throttle.wait(there, Some("ANN")).is_some());
+        assert_eq!(throttle.wait(there, Some("bob")), None);
+        throttle.failed(here, None);
+        assert!(throttle.wait(here, Some("bob")).is_some());
+    }
+
+    #[test]
+    fn nobody_waits_longer_than_the_window() {
+        let throttle = throttle(0);
+        let here = IpAddr::from([127, 0, 0, 1]);
+        throttle.failed(here, Some("ann"));
+        throttle.failed(here, Some("ann"));
+        assert_eq!(throttle.wait(here, Some("ann")), None);
+    }
+}

@@ -1,0 +1,131 @@
+//! Backups of the whole cluster, which any node can create.
+
+mod inspection;
+
+use std::collections::BTreeMap;
+use std::io;
+
+use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::BoxStream;
+use hearth_base::clock::Timestamp;
+use hearth_raft::backup::Head;
+pub use hearth_raft::backup::{BackupReader, RestoreError, restore};
+use hearth_state::nodes::Command as Nodes;
+use hearth_state::{Command, Ledger, State, audit};
+pub use inspection::Inspection;
+
+use super::{AuditText, Caller, Service, ServiceError};
+
+/// The file extension of backups.
+pub const EXTENSION: &str = "backup";
+
+/// A file that is streamed to a client.
+pub struct Download {
+    /// The suggested file name.
+    pub name: String,
+    /// The contents. An error ends the stream and makes the file unusable.
+    pub parts: BoxStream<'static, io::Result<Bytes>>,
+}
+
+/// The file name of a backup taken at this time. Names sort by time.
+pub fn file_name(time: Timestamp) -> String {
+    let stamp = time.to_stamp();
+    let second = stamp.split('.').next().unwrap_or_default();
+    format!("hearth-{}Z.{EXTENSION}", second.replace(':', ""))
+}
+
+impl Service {
+    /// Streams a backup with every write acknowledged by any node before the call. With `is_local`
+    /// it has this node's state instead, and works without a quorum.
+    ///
+    /// # Errors
+    /// The cluster is unavailable, or this node is at its limit of concurrent backups.
+    pub async fn backup(&self, caller: &Caller, is_local: bool) -> Result<Download, ServiceError> {
+        // A backup exposes all data, so the audit log must record who took it.
+        let text = AuditText::new("read a backup of everything");
+        let noted = self.act(caller, text, Command::Audit(audit::Command::Note));
+        match noted.await {
+            Err(ServiceError::Unavailable(why)) if is_local => {
+                tracing::warn!(%why, by = caller.name, "a backup is not in the audit log");
+            }
+            noted => noted?,
+        }
+        let backup = self.parts.backups.begin().ok_or_else(Self::busy)?;
+        let state = match is_local {
+            true => self.local(),
+            false => self.read().await?,
+        };
+        if !is_local {
+            self.await_files(&state).await?;
+        }
+        let time = Timestamp::now();
+        let head = Head {
+            release: env!("CARGO_PKG_VERSION").to_owned(),
+            format: state.nodes.format(),
+            cluster: self.parts.backups.cluster,
+            index: state.index,
+            time,
+            domain: self.domain().to_string(),
+            counts: counts(&state),
+        };
+        let parts = backup.stream(head, state).map_err(ServiceError::internal)?;
+        Ok(Download {
+            name: file_name(time),
+            parts: parts.boxed(),
+        })
+    }
+
+    /// The error for a node that is at its limit of concurrent backups.
+    pub(super) fn busy() -> ServiceError {
+        let why =
+            "This node is at its limit of concurrent backups. Try another node, or try again later";
+        ServiceError::NotNow(why.into())
+    }
+
+    /// Records that a client has stored a complete backup, which only the client can know.
+    ///
+    /// # Errors
+    /// The cluster is unavailable, or its store format cannot record this.
+    pub async fn note_backup(&self, caller: &Caller) -> Result<(), ServiceError> {
+        let note = Command::Nodes(Nodes::BackedUp);
+        self.act_unnoted(caller, note).await?;
+        Ok(())
+    }
+}
+
+/// The record counts for the header of a backup.
+fn counts(state: &State) -> BTreeMap<String, u64> {
+    let records = |ledger| {
+        let keys = state.ledger_keys(ledger);
+        keys.end.saturating_sub(keys.start)
+    };
+    let erased = state.messages.erased.from(state.messages.archived().start);
+    let messages = records(Ledger::Archive).saturating_sub(erased.count() as u64);
+    let counts = [
+        ("users", state.users.len() as u64),
+        ("groups", state.groups.len() as u64),
+        ("rooms", state.rooms.len() as u64),
+        ("messages", messages),
+        ("auditEntries", records(Ledger::Audit)),
+        ("files", state.files.len() as u64),
+    ];
+    counts.map(|(name, count)| (name.to_owned(), count)).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_plain_and_sort_by_time() {
+        let names = [0, 1_700_000_000_123].map(|millis| file_name(Timestamp(millis)));
+        assert_eq!(
+            names,
+            [
+                "hearth-1970-01-01T000000Z.backup",
+                "hearth-2023-11-14T221320Z.backup"
+            ]
+        );
+    }
+}

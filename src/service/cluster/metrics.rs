@@ -1,0 +1,140 @@
+//! Prometheus metrics for the Raft log, the cluster and the state.
+
+use std::fs;
+use std::path::Path;
+use std::sync::atomic::Ordering;
+
+use hearth_base::clock::{self, Timestamp};
+use hearth_base::telemetry::metrics::{self, Page};
+use hearth_state::State;
+
+use crate::Service;
+
+impl Service {
+    /// Writes all metrics except those of the HTTP server. It reads files, so call it on a thread
+    /// that may block.
+    pub fn write_metrics(&self, page: &mut Page) {
+        metrics::write(page);
+        self.write_raft(page);
+        Self::write_clock(page);
+        self.write_health_metrics(page);
+        self.write_contents(page, &self.local());
+        for part in ["log", "snapshots", "files"] {
+            page.count(
+                "hearth_disk_bytes",
+                &[("part", part)],
+                size(&self.config().data_dir.join(part)),
+            );
+        }
+        if let Some(free) = free(&self.config().data_dir) {
+            page.count("hearth_disk_free_bytes", &[], free);
+        }
+    }
+
+    fn write_clock(page: &mut Page) {
+        let ahead = i32::try_from(clock::ahead()).unwrap_or(i32::MAX);
+        page.value("hearth_clock_ahead_seconds", &[], f64::from(ahead) / 1000.0);
+    }
+
+    fn write_raft(&self, page: &mut Page) {
+        let raft = self.parts.gauges.read();
+        page.count("hearth_raft_term", &[], raft.term);
+        page.count("hearth_raft_is_leader", &[], raft.leads.into());
+        page.count("hearth_raft_leader", &[], raft.leader.unwrap_or(0));
+        page.number("hearth_raft_voters", raft.voters);
+        page.number("hearth_raft_learners", raft.learners);
+        page.count("hearth_raft_last_log_index", &[], raft.last_log);
+        page.count("hearth_raft_committed_index", &[], raft.committed);
+        page.count("hearth_raft_applied_index", &[], raft.applied);
+        page.count("hearth_raft_snapshot_index", &[], raft.snapshot);
+        page.count("hearth_raft_purged_index", &[], raft.purged);
+        for (peer, lag) in raft.lags {
+            page.count(
+                "hearth_raft_lag_entries",
+                &[("peer", &peer.to_string())],
+                lag,
+            );
+        }
+    }
+
+    fn write_contents(&self, page: &mut Page, state: &State) {
+        let me = self.parts.node;
+        let is_senior = state.nodes.senior().is_some_and(|senior| senior.node == me);
+        page.count(
+            "hearth_cluster_in_contact",
+            &[],
+            self.parts.cluster.group().lease().is_valid().into(),
+        );
+        page.number("hearth_cluster_members", state.nodes.len());
+        page.count("hearth_cluster_is_senior", &[], is_senior.into());
+        let backed_up = state.nodes.backed_up().map_or(0, Timestamp::seconds);
+        page.count(
+            "hearth_last_backup_time_seconds",
+            &[],
+            backed_up.try_into().unwrap_or(0),
+        );
+        page.number("hearth_changes_streams", self.feed.streams());
+        let kept = self.kept_changes(state).map_or(0, |age| age.as_secs());
+        page.count("hearth_changes_oldest_seconds", &[], kept);
+        for (id, webhook) in state.webhooks.iter() {
+            let (id, behind) = (id.to_string(), webhook.standing.behind(Timestamp::now()));
+            page.count("hearth_webhook_delay_seconds", &[("webhook", &id)], behind);
+        }
+        page.number("hearth_users", state.users.len());
+        page.number("hearth_groups", state.groups.len());
+        page.number("hearth_rooms", state.rooms.len());
+        page.number("hearth_files", state.files.len());
+        page.count("hearth_files_bytes", &[], state.files.bytes());
+        let cluster = &self.parts.cluster;
+        let gauges = cluster.file_gauges();
+        page.number(
+            "hearth_files_missing",
+            gauges.missing.load(Ordering::Relaxed),
+        );
+        page.number(
+            "hearth_files_under_replicated",
+            gauges.under_replicated.load(Ordering::Relaxed),
+        );
+        page.count(
+            "hearth_files_corrupt_total",
+            &[],
+            cluster.files().corrupt_copies(),
+        );
+        page.number("hearth_sessions", state.sessions.len());
+        page.number("hearth_node_sessions", state.sessions.len_on(me));
+    }
+}
+
+/// The disk space available to this process on a directory's file system, in bytes.
+fn free(dir: &Path) -> Option<u64> {
+    let found = rustix::fs::statvfs(dir).ok()?;
+    found.f_bavail.checked_mul(found.f_frsize)
+}
+
+/// The size of all files in a directory, in bytes. A file that is deleted meanwhile counts as
+/// empty.
+fn size(dir: &Path) -> u64 {
+    let Ok(entries) = fs::read_dir(dir) else {
+        return 0;
+    };
+    let of_entry = |entry: fs::DirEntry| match entry.metadata() {
+        Ok(found) if found.is_dir() => size(&entry.path()),
+        found => found.map_or(0, |found| found.len()),
+    };
+    entries.flatten().map(of_entry).sum()
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_size_of_a_directory_is_that_of_all_its_files() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("a")).unwrap();
+        fs::write(dir.path().join("a/b"), [0; 100]).unwrap();
+        fs::write(dir.path().join("c"), [0; 11]).unwrap();
+        assert_eq!((size(dir.path()), size(&dir.path().join("none"))), (111, 0));
+    }
+}

@@ -1,0 +1,115 @@
+//! Cluster administration: status, leadership transfer, node removal and draining.
+
+pub mod health;
+mod health_checks;
+mod metrics;
+pub mod nodes;
+
+use hearth_cluster::AdminError;
+// Protocol crates do not depend on the crates below the service layer.
+pub use hearth_cluster::{
+    MemberStatus, Overview, RelayError, Unavailable, Upgrade, checksums, health_report, restart,
+};
+pub use hearth_raft::NodeId;
+use hearth_state::Command;
+use hearth_state::audit::Command as Audit;
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+impl From<AdminError> for ServiceError {
+    fn from(error: AdminError) -> Self {
+        match error {
+            AdminError::Refused(why) => Invalid::Cluster(why).into(),
+            AdminError::NotNow(why) => Self::NotNow(why),
+        }
+    }
+}
+
+impl Service {
+    /// The status of all members. With `checksums`, each node hashes its whole state at the same
+    /// log index.
+    pub async fn cluster_overview(&self, checksums: bool) -> Overview {
+        self.check_pending_restart();
+        self.parts.cluster.overview(checksums).await
+    }
+
+    /// A node's recent warnings, oldest first; `None` if it does not respond.
+    pub async fn node_warnings(&self, node: NodeId) -> Option<Vec<String>> {
+        self.parts.cluster.warnings(node).await
+    }
+
+    /// Transfers leadership to a voter, or to the most up-to-date one. Returns the new leader.
+    ///
+    /// # Errors
+    /// [`Invalid::Cluster`] if there is no such voter; [`ServiceError::NotNow`].
+    pub async fn transfer_leadership(
+        &self,
+        caller: &Caller,
+        to: Option<NodeId>,
+    ) -> Result<NodeId, ServiceError> {
+        let leader = self.parts.cluster.transfer_leadership(to, false).await?;
+        self.note(caller, format!("transferred leadership to node {leader}"))
+            .await?;
+        Ok(leader)
+    }
+
+    /// Removes a node from the cluster permanently. Without `force`, a removal that would leave
+    /// uploaded files on too few nodes is refused.
+    ///
+    /// # Errors
+    /// [`Invalid::Cluster`] if there is no such node, or it is the leader. [`ServiceError::NotNow`]
+    /// for temporary failures, including when the other nodes would have no quorum without it.
+    pub async fn remove_node(
+        &self,
+        caller: &Caller,
+        node: NodeId,
+        force: bool,
+    ) -> Result<(), ServiceError> {
+        let mut what = format!("removed node {node} from the cluster");
+        if force {
+            what.push_str(" without checking the uploaded files");
+        }
+        // A removed node can no longer write, so a node that removes itself writes the audit entry
+        // first.
+        if self.parts.cluster.group().node().identity().node_id == node {
+            self.note(caller, what).await?;
+            return Ok(self.parts.cluster.remove_node(node, force, false).await?);
+        }
+        self.parts.cluster.remove_node(node, force, false).await?;
+        self.note(caller, what).await
+    }
+
+    /// Drains or undrains a node, by default this one. Load balancers route new requests away from
+    /// a drained node, and it gives up leadership. Requests that still arrive are served.
+    ///
+    /// # Errors
+    /// [`Invalid::Cluster`] if there is no such node; or the node or the cluster is unavailable.
+    pub async fn drain_node(
+        &self,
+        caller: &Caller,
+        node: Option<NodeId>,
+        draining: bool,
+    ) -> Result<(), ServiceError> {
+        let cluster = &self.parts.cluster;
+        let what = if draining { "drained" } else { "undrained" };
+        let own = cluster.group().node().identity().node_id;
+        if let Some(other) = node.filter(|node| *node != own) {
+            let uuid = cluster.drain_member(other, draining).await?;
+            return self.note(caller, format!("{what} node {uuid}")).await;
+        }
+        self.note(caller, format!("{what} node {}", self.parts.node))
+            .await?;
+        cluster.set_draining(draining).await;
+        Ok(())
+    }
+
+    /// Writes an audit entry without changing anything else.
+    pub(super) async fn note(
+        &self,
+        caller: &Caller,
+        what: impl Into<String>,
+    ) -> Result<(), ServiceError> {
+        self.act(caller, AuditText::new(what), Command::Audit(Audit::Note))
+            .await
+    }
+}

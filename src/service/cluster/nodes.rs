@@ -1,0 +1,73 @@
+//! This node's cluster status, in the terms of Openfire's API.
+
+use std::sync::Arc;
+
+use hearth_state::State;
+use hearth_state::nodes::Member;
+use uuid::Uuid;
+
+use crate::Service;
+
+/// A node's role in its cluster. The senior member is the node that has been up longest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Standing {
+    /// Clustering is disabled.
+    Disabled,
+    /// It has not joined yet.
+    StartingUp,
+    SeniorAndOnly,
+    Senior,
+    Junior,
+}
+
+impl Service {
+    /// The UUID of this node.
+    pub fn own_node(&self) -> Uuid {
+        self.parts.node
+    }
+
+    pub fn standing(&self, state: &State) -> Standing {
+        if !self.clustered() {
+            return Standing::Disabled;
+        }
+        standing(state, self.parts.node)
+    }
+
+    /// The nodes of the cluster, in order of seniority. Empty if clustering is disabled.
+    pub fn members(&self, state: &State) -> Vec<Arc<Member>> {
+        if self.clustered() {
+            state.nodes.iter().cloned().collect()
+        } else {
+            Vec::new()
+        }
+    }
+}
+
+fn standing(state: &State, node: Uuid) -> Standing {
+    match (state.nodes.get(node), state.nodes.senior()) {
+        (Some(me), Some(senior)) if me.node != senior.node => Standing::Junior,
+        (Some(_), Some(_)) if state.nodes.len() == 1 => Standing::SeniorAndOnly,
+        (Some(_), Some(_)) => Standing::Senior,
+        _ => Standing::StartingUp,
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_state::testing::World;
+
+    use super::*;
+
+    #[test]
+    fn the_first_node_that_started_is_the_senior() {
+        let mut world = World::default();
+        let (first, second) = (Uuid::from_u128(1), Uuid::from_u128(2));
+        assert_eq!(standing(&world.state, first), Standing::StartingUp);
+        world.start_node(first);
+        assert_eq!(standing(&world.state, first), Standing::SeniorAndOnly);
+        world.start_node(second);
+        assert_eq!(standing(&world.state, first), Standing::Senior);
+        assert_eq!(standing(&world.state, second), Standing::Junior);
+    }
+}

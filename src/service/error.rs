@@ -1,0 +1,160 @@
+//! The errors of the service layer. Each protocol maps them to its own responses.
+
+use hearth_base::telemetry::metrics::Bound;
+use hearth_base::xml::is_allowed;
+use hearth_cluster::Unavailable;
+use hearth_state::Refusal;
+use hearth_state::budget::OverBudget;
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ServiceError {
+    /// The replicated state refused the command.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
+    /// The input is invalid regardless of the state.
+    #[error(transparent)]
+    Invalid(#[from] Invalid),
+    #[error(transparent)]
+    Unavailable(Unavailable),
+    /// An administrative operation is temporarily impossible. The string says why.
+    #[error("{0}")]
+    NotNow(String),
+    /// The command exceeds the budget of one log entry.
+    #[error(transparent)]
+    OverBudget(OverBudget),
+    /// An input is larger than its limit.
+    #[error("the request is too large")]
+    TooLarge,
+    /// A queue of this node is full.
+    #[error("too many requests are waiting")]
+    Overloaded,
+    /// Something is wrong with this node.
+    #[error("internal error: {0}")]
+    Internal(String),
+}
+
+impl ServiceError {
+    pub(super) fn internal(error: impl std::fmt::Display) -> Self {
+        Self::Internal(error.to_string())
+    }
+}
+
+impl From<OverBudget> for ServiceError {
+    fn from(over: OverBudget) -> Self {
+        Bound::EntryBudget.hit();
+        Self::OverBudget(over)
+    }
+}
+
+impl From<Unavailable> for ServiceError {
+    fn from(why: Unavailable) -> Self {
+        match why {
+            Unavailable::OverBudget(over) => return over.into(),
+            Unavailable::TooOld(why) => return Self::NotNow(why),
+            Unavailable::TooSlow => Bound::LogTime.hit(),
+            _ => {}
+        }
+        Self::Unavailable(why)
+    }
+}
+
+/// An input validation error. The string is the offending value, unless documented otherwise.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Invalid {
+    #[error("{0} is missing")]
+    Missing(&'static str),
+    #[error("not a legal username: {0}")]
+    Username(String),
+    /// The password is missing or blank. The string is the account name.
+    #[error("no password for {0}")]
+    Password(String),
+    #[error("the password of {of} has fewer than {least} characters")]
+    ShortPassword { least: usize, of: String },
+    /// A property key is empty or too long. The string is the account name.
+    #[error("bad property of {0}")]
+    Property(String),
+    /// A request contains the same name twice.
+    #[error("named twice: {0}")]
+    Twice(String),
+    /// The value is the mask that hides the real one. The string is the property key.
+    #[error("the mask of {0} is not its value")]
+    Masked(String),
+    #[error("{what} is longer than {most} characters")]
+    TooLong {
+        what: &'static str,
+        most: usize,
+        /// The user, group or room that the value belongs to.
+        of: String,
+    },
+    /// A name contains a character that XML does not allow, so XML clients could not refer to it.
+    #[error("{0} has a control character")]
+    Unwritable(&'static str),
+    #[error("more than {most} {what}")]
+    TooMany {
+        what: &'static str,
+        most: usize,
+        /// The user or contact that exceeds the limit.
+        of: String,
+    },
+    #[error("not a JID: {0}")]
+    Jid(String),
+    #[error("not a legal name of a chat service: {0}")]
+    ServiceName(String),
+    #[error("not a legal name of a chat room: {0}")]
+    RoomName(String),
+    /// Not a role in a chat room.
+    #[error("not a role: {0}")]
+    Role(String),
+    #[error("a group needs a name")]
+    GroupName,
+    /// Not a valid member of a group.
+    #[error("not a user: {0}")]
+    Member(String),
+    /// Not a valid admin of a group.
+    #[error("not a user: {0}")]
+    Admin(String),
+    /// A cluster operation that is refused permanently. The string says why.
+    #[error("{0}")]
+    Cluster(String),
+    /// An invalid API key definition. The string is the violated rule.
+    #[error("{0}")]
+    Key(&'static str),
+    /// The key of a system property, and a description of its valid values.
+    #[error("the value of {0} must be {1}")]
+    Setting(&'static str, String),
+    #[error("xmpp.domain is read-only, because all stored addresses belong to {0}")]
+    ReadOnlyDomain(String),
+    #[error("not a subscription: {0}")]
+    Subscription(i64),
+    /// An invalid webhook definition. The string is the violated rule.
+    #[error("{0}")]
+    Webhook(&'static str),
+    /// Data from another server cannot be imported. The string says why.
+    #[error("{0}")]
+    Import(String),
+}
+
+impl Invalid {
+    /// Rejects a name that cannot be represented in XML.
+    pub(super) fn if_unwritable(name: &str, what: &'static str) -> Result<(), Self> {
+        match name.chars().all(is_allowed) {
+            true => Ok(()),
+            false => Err(Self::Unwritable(what)),
+        }
+    }
+
+    /// Rejects a string of more than `max` characters.
+    pub(super) fn if_longer(
+        text: &str,
+        most: usize,
+        what: &'static str,
+        of: &str,
+    ) -> Result<(), Self> {
+        // A string has at least as many bytes as characters.
+        if text.len() <= most || text.chars().count() <= most {
+            return Ok(());
+        }
+        let of = of.to_owned();
+        Err(Self::TooLong { what, most, of })
+    }
+}

@@ -1,0 +1,153 @@
+//! Writes one account in XEP-0227 format.
+
+use std::borrow::Cow;
+use std::io;
+
+use data_encoding::BASE64;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::secrets::ScramHash;
+use hearth_state::State;
+use hearth_state::rosters::Subscription;
+
+use super::personal;
+use super::secrets::without_passwords;
+use super::xml::Xml;
+use super::{Contents, Source};
+use crate::privacy;
+
+pub struct Account<'s> {
+    pub source: &'s Source,
+    pub username: &'s Localpart,
+    pub jid: BareJid,
+    pub contents: Contents,
+}
+
+impl<'s> Account<'s> {
+    pub fn new(source: &'s Source, username: &'s Localpart, contents: Contents) -> Self {
+        Self {
+            jid: BareJid::new(Some(username), &source.domain),
+            source,
+            username,
+            contents,
+        }
+    }
+
+    pub fn state(&self) -> &'s State {
+        &self.source.archive.state
+    }
+
+    pub fn write(&self, xml: &mut Xml) -> io::Result<()> {
+        xml.open("user", &[("name", self.username)])?;
+        if self.contents.secrets {
+            self.credentials(xml)?;
+        }
+        self.roster(xml)?;
+        self.requests(xml)?;
+        if let Some(vcard) = self.state().vcards.get(self.username) {
+            xml.raw(&self.shown(vcard))?;
+        }
+        self.private(xml)?;
+        self.nodes(xml)?;
+        self.privacy_lists(xml)?;
+        self.waiting(xml)?;
+        self.archive(xml)?;
+        personal::write(self, xml)?;
+        xml.close("user")?;
+        xml.raw("\n")
+    }
+
+    /// Client-supplied XML, with passwords removed unless the export includes secrets.
+    pub fn shown<'x>(&self, written: &'x str) -> Cow<'x, str> {
+        match self.contents.secrets {
+            true => Cow::Borrowed(written),
+            false => without_passwords(written),
+        }
+    }
+
+    fn credentials(&self, xml: &mut Xml) -> io::Result<()> {
+        let user = self.state().users.get(self.username);
+        // The passwords of LDAP users are managed by the directory.
+        let user = user.filter(|user| user.entry.is_none());
+        for (mechanism, hash) in [
+            ("SCRAM-SHA-1", ScramHash::Sha1),
+            ("SCRAM-SHA-256", ScramHash::Sha256),
+        ] {
+            let credential = user.and_then(|user| user.verifier.credential(hash));
+            let Some(credential) = credential else {
+                continue;
+            };
+            let about = [("xmlns", "urn:xmpp:pie:0#scram"), ("mechanism", mechanism)];
+            xml.open("scram-credentials", &about)?;
+            let iterations = credential.iterations().to_string();
+            xml.text("iter-count", &[], &iterations)?;
+            for (name, bytes) in [
+                ("salt", credential.salt()),
+                ("server-key", credential.server_key()),
+                ("stored-key", credential.stored_key()),
+            ] {
+                xml.text(name, &[], &BASE64.encode(bytes))?;
+            }
+            xml.close("scram-credentials")?;
+        }
+        Ok(())
+    }
+
+    fn roster(&self, xml: &mut Xml) -> io::Result<()> {
+        xml.open("query", &[("xmlns", "jabber:iq:roster")])?;
+        for (jid, contact) in self.state().rosters.of(self.username) {
+            let subscription = match contact.subscription {
+                Subscription::None => "none",
+                Subscription::To => "to",
+                Subscription::From => "from",
+                Subscription::Both => "both",
+            };
+            let about = [
+                ("jid", jid.as_str()),
+                ("name", contact.nickname.as_deref().unwrap_or_default()),
+                ("subscription", subscription),
+                ("ask", if contact.asked { "subscribe" } else { "" }),
+                ("approved", if contact.approved { "true" } else { "" }),
+            ];
+            xml.open("item", &about)?;
+            for group in &contact.groups {
+                xml.text("group", &[], group)?;
+            }
+            xml.close("item")?;
+        }
+        xml.close("query")
+    }
+
+    /// Pending inbound subscription requests.
+    fn requests(&self, xml: &mut Xml) -> io::Result<()> {
+        for (from, children) in self.state().rosters.requests(self.username) {
+            let about = [
+                ("xmlns", "jabber:client"),
+                ("type", "subscribe"),
+                ("from", from.as_str()),
+                ("to", self.jid.as_str()),
+            ];
+            xml.open("presence", &about)?;
+            xml.raw(&self.shown(children))?;
+            xml.close("presence")?;
+        }
+        Ok(())
+    }
+
+    fn private(&self, xml: &mut Xml) -> io::Result<()> {
+        let mut elements = self.state().private.of(self.username).peekable();
+        if elements.peek().is_none() {
+            return Ok(());
+        }
+        xml.open("query", &[("xmlns", "jabber:iq:private")])?;
+        elements.try_for_each(|element| xml.raw(&self.shown(element)))?;
+        xml.close("query")
+    }
+
+    /// The blocklist is part of the default list.
+    fn privacy_lists(&self, xml: &mut Xml) -> io::Result<()> {
+        match self.state().blocks.lists(self.username) {
+            Some(lists) => xml.raw(&privacy::xml::all_lists(lists).to_string()),
+            None => Ok(()),
+        }
+    }
+}

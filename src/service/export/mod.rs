@@ -1,0 +1,166 @@
+//! Exports accounts in the portable format of XEP-0227, which other servers can import.
+//!
+//! Data that the format does not cover uses Hearth's own namespaces. The export is streamed, so
+//! memory use does not grow with the archive.
+
+mod account;
+mod messages;
+mod nodes;
+mod personal;
+mod secrets;
+mod server;
+#[cfg(test)]
+mod tests;
+mod xml;
+
+use std::io::{self, BufWriter, Write};
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use hearth_base::jid::{Domain, Localpart};
+use hearth_state::{Command, State, audit};
+use hearth_store::LedgerReader;
+
+use self::account::Account;
+pub use self::personal::PERSON;
+pub use self::server::{JSON, SERVER};
+use self::xml::Xml;
+use super::archive::Archive;
+use super::backup::Download;
+use super::users::exists;
+use super::{AuditText, Caller, Service, ServiceError, files};
+
+const NAMESPACE: &str = "urn:xmpp:pie:0";
+/// The chunk size in bytes.
+const PART: usize = 64 * 1024;
+
+/// The data that an export reads.
+pub struct Source {
+    pub archive: Archive,
+    pub ledgers: Arc<dyn LedgerReader>,
+    pub domain: Domain,
+    /// See [`Service::room_secret`].
+    pub secret: String,
+    /// The URL prefix of uploaded files.
+    pub files: String,
+}
+
+/// What an export includes besides the account data.
+#[derive(Clone, Copy, Debug)]
+pub struct Contents {
+    /// SCRAM credentials and room passwords. They are needed to migrate to another server, and must
+    /// not be disclosed otherwise.
+    pub secrets: bool,
+    /// All other personal data that Hearth stores, which other servers cannot import.
+    pub is_personal: bool,
+    /// Server-wide data, such as groups and rooms.
+    pub server: bool,
+}
+
+/// Writes a document with the given accounts. Blocks on disk I/O.
+///
+/// # Errors
+/// Reading from disk or writing to `out` failed.
+pub fn write<'a>(
+    out: &mut dyn Write,
+    source: &Source,
+    accounts: impl Iterator<Item = &'a Localpart>,
+    contents: Contents,
+) -> io::Result<()> {
+    let mut xml = Xml::begin(out)?;
+    let namespaces = [("xmlns", NAMESPACE), ("xmlns:h", SERVER)];
+    xml.open("server-data", &namespaces)?;
+    xml.open("host", &[("jid", &source.domain)])?;
+    for username in accounts {
+        Account::new(source, username, contents).write(&mut xml)?;
+    }
+    if contents.server {
+        server::write(source, &mut xml)?;
+    }
+    xml.close("host")?;
+    xml.close("server-data")?;
+    out.flush()
+}
+
+impl Service {
+    /// Exports all data stored about a user, without passwords.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], the cluster is unavailable, or this node is busy
+    /// with other downloads.
+    pub async fn export_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<Download, ServiceError> {
+        exists(&*self.read().await?, &username)?;
+        let text = AuditText::new(format!("read all data of user {username}"));
+        self.act(caller, text, Command::Audit(audit::Command::Note))
+            .await?;
+        let contents = Contents {
+            secrets: false,
+            is_personal: true,
+            server: false,
+        };
+        let name = file_name(&username);
+        let accounts = move |_: &State| vec![username];
+        self.export(name, accounts, contents).await
+    }
+
+    /// Exports everything that another server can import: all accounts with their SCRAM
+    /// credentials, groups, rooms and settings.
+    ///
+    /// # Errors
+    /// The cluster is unavailable, or this node is busy with other downloads.
+    pub async fn export_all(&self, caller: &Caller) -> Result<Download, ServiceError> {
+        let text = AuditText::new("exported all accounts with their keys, and all messages");
+        self.act(caller, text, Command::Audit(audit::Command::Note))
+            .await?;
+        let contents = Contents {
+            secrets: true,
+            is_personal: false,
+            server: true,
+        };
+        let accounts = |state: &State| {
+            let all = state.users.after(None);
+            all.map(|(name, _)| name.clone()).collect()
+        };
+        let name = file_name(self.domain());
+        self.export(name, accounts, contents).await
+    }
+
+    async fn export(
+        &self,
+        name: String,
+        accounts: impl FnOnce(&State) -> Vec<Localpart> + Send + 'static,
+        contents: Contents,
+    ) -> Result<Download, ServiceError> {
+        let kept = self.parts.backups.begin().ok_or_else(Self::busy)?;
+        let state = self.read().await?;
+        let port = self.config().files.address().port();
+        let source = Source {
+            secret: self.room_secret(&state),
+            files: files::url(&state, self.domain(), Some(port)).unwrap_or_default(),
+            archive: self.archive(state).await?,
+            ledgers: Arc::clone(&self.parts.ledgers),
+            domain: self.domain().clone(),
+        };
+        let parts = kept.download("export", move |_, out| {
+            let mut out = BufWriter::with_capacity(PART, out);
+            let accounts = accounts(&source.archive.state);
+            write(&mut out, &source, accounts.iter(), contents)
+        });
+        Ok(Download {
+            name,
+            parts: parts.map_err(ServiceError::internal)?.boxed(),
+        })
+    }
+}
+
+/// A file name with only characters that are safe in any file system and in HTTP headers.
+fn file_name(username: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
+    let plain = |c| if is_plain(c) { c } else { '_' };
+    let name: String = username.chars().map(plain).collect();
+    format!("{name}.xml")
+}

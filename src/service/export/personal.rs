@@ -1,0 +1,169 @@
+//! Exports the account and personal data that XEP-0227 does not cover.
+
+use std::io;
+
+use hearth_base::clock::Timestamp;
+use hearth_state::Ledger;
+use hearth_state::affiliations::Affiliate;
+use hearth_state::audit::Entry;
+use hearth_state::groups::Role;
+use hearth_state::sessions::Session;
+
+use super::account::Account;
+use super::xml::Xml;
+use crate::audit::each_about;
+use crate::auth::credentials::is_admin;
+use crate::files::address;
+
+/// The XML namespace of this data.
+pub const PERSON: &str = "urn:hearth:person:0";
+
+pub fn write(account: &Account, xml: &mut Xml) -> io::Result<()> {
+    let state = account.state();
+    let since = state.lockouts.since(account.username);
+    let is_admin = is_admin(state, &account.jid);
+    let user = state.users.get(account.username);
+    let time = |at: Option<Timestamp>| at.map(Timestamp::to_stamp).unwrap_or_default();
+    let about = [
+        ("xmlns", PERSON),
+        ("created", &*time(user.map(|user| user.created))),
+        ("modified", &*time(user.map(|user| user.modified))),
+        ("locked", &*time(since)),
+        (
+            "last-seen",
+            &*time(state.sessions.last_seen(account.username)),
+        ),
+        ("administrator", if is_admin { "true" } else { "" }),
+    ];
+    xml.open("person", &about)?;
+    if let Some(user) = user {
+        for (name, text) in [("name", &user.name), ("email", &user.email)] {
+            text.iter().try_for_each(|text| xml.text(name, &[], text))?;
+        }
+        for (key, value) in &user.properties {
+            xml.text("property", &[("key", key)], value)?;
+        }
+    }
+    if !account.contents.is_personal {
+        return xml.close("person");
+    }
+    places(account, xml)?;
+    if let Some(entry) = user.and_then(|user| user.entry.as_ref()) {
+        if let Some(vcard) = &entry.own_vcard {
+            xml.open("own-vcard", &[])?;
+            xml.raw(&account.shown(vcard))?;
+            xml.close("own-vcard")?;
+        }
+        if let Some(photo) = &entry.own_photo {
+            xml.text("own-photo", &[("type", &photo.kind)], &photo.data)?;
+        }
+    }
+    for (_, file) in state.files.of(account.username) {
+        let about = [
+            ("name", &*file.name),
+            ("type", &file.kind),
+            ("size", &file.size.to_string()),
+            ("time", &file.uploaded.to_stamp()),
+            (
+                "address",
+                &address(&account.source.files, &file.id, &file.name),
+            ),
+        ];
+        xml.empty("file", &about)?;
+    }
+    for session in state.sessions.of(account.username) {
+        connection(account, xml, session)?;
+    }
+    for device in state.devices.of(account.username) {
+        let about = [
+            ("id", &*device.id.to_string()),
+            ("software", device.software.as_deref().unwrap_or_default()),
+            ("name", device.name.as_deref().unwrap_or_default()),
+            ("first-login", &*device.first_login.to_stamp()),
+            ("last-login", &*device.last_login.to_stamp()),
+        ];
+        xml.empty("device", &about)?;
+    }
+    for login in state.logins.of(account.username) {
+        let about = [
+            ("address", &*login.address.to_string()),
+            ("since", &*login.since.to_stamp()),
+            ("used", &*login.used.to_stamp()),
+        ];
+        xml.empty("console-login", &about)?;
+    }
+    xml.open("written-elsewhere", &[])?;
+    let written = &account.source.archive;
+    for found in written.written_elsewhere(account.username, &account.jid) {
+        account.result(xml, &found?)?;
+    }
+    xml.close("written-elsewhere")?;
+    let (ledgers, ids) = (&*account.source.ledgers, state.ledger_keys(Ledger::Audit));
+    each_about(ledgers, ids, account.username, |one| entry(xml, one))?;
+    xml.close("person")
+}
+
+/// Writes group memberships and room affiliations.
+fn places(account: &Account, xml: &mut Xml) -> io::Result<()> {
+    let (state, jid) = (account.state(), &account.jid);
+    for name in state.groups.of(jid) {
+        let role = match state.groups.get(name).and_then(|group| group.role(jid)) {
+            Some(Role::Admin) => "admin",
+            _ => "member",
+        };
+        xml.empty("group", &[("name", name), ("role", role)])?;
+    }
+    for (address, affiliation) in state.rooms.of(&Affiliate::User(jid.clone())) {
+        let room = state.rooms.get(&address.service, &address.room);
+        let nick = room.and_then(|room| room.affiliations.nick(jid));
+        let address = address.jid();
+        let about = [
+            ("jid", address.as_str()),
+            ("affiliation", affiliation.as_str()),
+            ("nick", nick.map_or("", |nick| nick)),
+        ];
+        xml.empty("room", &about)?;
+    }
+    Ok(())
+}
+
+fn connection(account: &Account, xml: &mut Xml, session: &Session) -> io::Result<()> {
+    let state = account.state();
+    let address = session.address.map(|address| address.to_string());
+    let about = [
+        ("jid", &*session.jid.to_string()),
+        ("address", address.as_deref().unwrap_or_default()),
+        ("opened", &*session.opened.to_stamp()),
+        ("active", &*session.active.to_stamp()),
+    ];
+    xml.open("session", &about)?;
+    if let Some(status) = &session.presence.status {
+        xml.text("status", &[], status)?;
+    }
+    for address in state.rooms.with(&session.serial) {
+        let room = state.rooms.get(&address.service, &address.room);
+        let occupant = room.and_then(|room| room.occupant(session.serial));
+        let nick = occupant.map_or("", |occupant| &occupant.nick);
+        let address = address.jid();
+        xml.empty("inside", &[("jid", &address), ("nick", nick)])?;
+    }
+    xml.close("session")
+}
+
+fn entry(xml: &mut Xml, entry: &Entry) -> io::Result<()> {
+    let text = &entry.text;
+    let about = [
+        ("id", &*entry.id.to_string()),
+        ("time", &*entry.at.to_stamp()),
+        ("by", &text.username),
+        ("node", &text.node),
+    ];
+    xml.open("audit-entry", &about)?;
+    xml.text("summary", &[], &text.summary)?;
+    for (name, lines) in [("details", &text.details), ("changes", &text.changes)] {
+        lines
+            .iter()
+            .try_for_each(|lines| xml.text(name, &[], lines))?;
+    }
+    xml.close("audit-entry")
+}

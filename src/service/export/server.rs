@@ -1,0 +1,214 @@
+//! Exports server-wide data that XEP-0227 does not cover: groups, rooms with their messages, PubSub
+//! nodes and system properties.
+//!
+//! Each is a JSON object (XEP-0335) in the format that `POST /hearth/v1/import` accepts.
+
+use std::io;
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_state::affiliations::Affiliate;
+use hearth_state::groups::Role;
+use hearth_state::messages::Archived;
+use hearth_state::properties::CLUSTER_KEY;
+use hearth_state::pubsub::{Host, Node as Stored};
+use hearth_state::rooms::{Address, Room as StoredRoom};
+use hearth_state::services::label;
+
+use super::Source;
+use super::xml::Xml;
+use crate::import::line::{
+    Affiliated, ChatService, Group, Item, Line, Message, Node, Property, Room, RoomName, RoomVcard,
+    Subject,
+};
+use crate::pubsub::read;
+
+/// The XML namespace of server-wide data, and of attributes that Hearth adds to other elements.
+pub const SERVER: &str = "urn:hearth:server:0";
+/// The namespace of JSON containers (XEP-0335).
+pub const JSON: &str = "urn:xmpp:json:0";
+/// The attribute with an item's publication time.
+pub const AT: &str = "h:at";
+/// The maximum size of the PubSub items in one JSON object, in bytes.
+const TOGETHER: u64 = 256 << 10;
+
+pub fn write(source: &Source, xml: &mut Xml) -> io::Result<()> {
+    let state = &source.archive.state;
+    let domain = &source.domain;
+    xml.open("server", &[("xmlns", SERVER)])?;
+    for (_, service) in state.services.iter() {
+        let service = ChatService {
+            name: service.name.clone(),
+            description: service.description.clone(),
+            hidden: service.hidden,
+        };
+        line(xml, &Line::Service(service))?;
+    }
+    for (name, group) in state.groups.iter() {
+        let people = |role| group.with(role).map(BareJid::to_string).collect();
+        let group = Group {
+            name: name.to_string(),
+            description: group.description.as_deref().map(str::to_owned),
+            shared: group.shared,
+            sharing: group.sharing.clone(),
+            admins: people(Role::Admin),
+            members: people(Role::Member),
+        };
+        line(xml, &Line::Group(group))?;
+    }
+    // Temporary rooms are destroyed when their last occupant leaves, so they are not exported.
+    let rooms = || {
+        state
+            .rooms
+            .iter()
+            .filter(|(_, room)| room.settings.persistent)
+    };
+    for (address, stored) in rooms() {
+        let room = room(&address, stored, domain);
+        line(xml, &Line::Room(Box::new(room)))?;
+    }
+    for (address, _) in rooms() {
+        vcard(source, xml, &address)?;
+    }
+    for address in state.rooms.retired() {
+        line(xml, &Line::Retired(name(address, domain)))?;
+    }
+    for (name, node) in state.pubsub.after(&Host::Service, "") {
+        nodes(source, xml, name, node)?;
+    }
+    for (address, room) in rooms() {
+        messages(source, xml, &address, room)?;
+    }
+    for (key, stored) in state
+        .properties
+        .iter()
+        .filter(|(key, _)| **key != CLUSTER_KEY)
+    {
+        let property = Property {
+            key: key.clone(),
+            value: stored.value.clone(),
+            replaces: false,
+        };
+        line(xml, &Line::Property(property))?;
+    }
+    xml.close("server")
+}
+
+fn line(xml: &mut Xml, line: &Line) -> io::Result<()> {
+    xml.text("json", &[("xmlns", JSON)], &serde_json::to_string(line)?)?;
+    xml.raw("\n")
+}
+
+fn name(address: &Address, domain: &Domain) -> RoomName {
+    RoomName {
+        service: label(&address.service, domain).to_owned(),
+        room: address.room.to_string(),
+    }
+}
+
+fn room(address: &Address, room: &StoredRoom, domain: &Domain) -> Room {
+    let affiliations = room.affiliations.in_order().into_iter();
+    let affiliated = affiliations.map(|(who, affiliation)| Affiliated {
+        jid: who.jid(domain),
+        affiliation,
+        nickname: match who {
+            Affiliate::User(jid) => room.affiliations.nick(jid).map(ToString::to_string),
+            Affiliate::Group(_) => None,
+        },
+    });
+    Room {
+        name: name(address, domain),
+        settings: (*room.settings).clone(),
+        subject: room.subject.as_ref().map(|subject| Subject {
+            text: subject.text.to_string(),
+            at: Some(subject.at),
+            by: subject.by.as_ref().map(ToString::to_string),
+        }),
+        created: Some(room.created),
+        modified: Some(room.modified),
+        affiliations: affiliated.collect(),
+    }
+}
+
+fn vcard(source: &Source, xml: &mut Xml, address: &Address) -> io::Result<()> {
+    let Some(item) = source.archive.state.pubsub.vcard_of(address) else {
+        return Ok(());
+    };
+    let found = read(&*source.ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+    let Some((_, vcard)) = found else {
+        return Ok(());
+    };
+    let vcard = RoomVcard {
+        room: name(address, &source.domain),
+        xml: vcard.to_string(),
+    };
+    line(xml, &Line::RoomVcard(vcard))
+}
+
+/// Writes a node of the PubSub service. A large node is split into several objects.
+fn nodes(source: &Source, xml: &mut Xml, name: &str, stored: &Stored) -> io::Result<()> {
+    let affiliations = stored.affiliations();
+    let subscriptions = stored.subscriptions();
+    let node = Node {
+        username: None,
+        name: name.to_owned(),
+        created: Some(stored.created),
+        settings: stored.config.settings(),
+        affiliations: affiliations
+            .map(|(who, what)| (who.to_string(), what))
+            .collect(),
+        subscriptions: subscriptions
+            .map(|(jid, how)| (jid.to_string(), how))
+            .collect(),
+        items: Vec::new(),
+    };
+    let (mut part, mut size) = (node.clone(), 0);
+    for item in stored.items() {
+        let found = read(&*source.ledgers, Arc::clone(item)).map_err(io::Error::other)?;
+        let Some((item, payload)) = found else {
+            continue;
+        };
+        size += u64::from(item.size);
+        if size > TOGETHER && !part.items.is_empty() {
+            let full = std::mem::replace(&mut part, node.clone());
+            line(xml, &Line::Node(Box::new(full)))?;
+            size = u64::from(item.size);
+        }
+        part.items.push(Item {
+            id: item.id.to_string(),
+            payload: payload.to_string(),
+            at: Some(item.at),
+            publisher: item.publisher.as_ref().map(ToString::to_string),
+        });
+    }
+    line(xml, &Line::Node(Box::new(part)))
+}
+
+/// Writes the groupchat messages of a room.
+fn messages(
+    source: &Source,
+    xml: &mut Xml,
+    address: &Address,
+    room: &StoredRoom,
+) -> io::Result<()> {
+    for found in source.archive.of_room(&address.jid(), room.since) {
+        let Archived {
+            at,
+            message,
+            publisher,
+        } = found?.archived;
+        let Some(publisher) = publisher else {
+            continue;
+        };
+        let message = Message {
+            at,
+            from: message.from.to_string(),
+            to: message.to.to_string(),
+            stanza: message.stanza.to_string(),
+            waits: false,
+            said_by: Some(publisher.to_string()),
+        };
+        line(xml, &Line::Message(message))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,52 @@
+//! A snapshot of the state that a caller's authorization depends on. A stream is closed when it
+//! changes, and the client has to reconnect and authenticate again.
+
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_state::State;
+use hearth_state::keys::Key;
+use hearth_state::users::User;
+
+use crate::auth::credentials::is_admin;
+use crate::properties::{API_ENABLED, API_SECRET};
+use crate::{Caller, Service};
+
+/// Stays equal until the API key, the account or the API access settings change. Up to a thousand
+/// readers compare it after each change, so it is built without hashing.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Grounds {
+    key: Option<Key>,
+    user: Option<Arc<User>>,
+    is_admin: bool,
+    is_locked: bool,
+    api_secret: Option<String>,
+    is_api_enabled: bool,
+}
+
+impl Service {
+    pub fn grounds(&self, caller: &Caller, state: &State) -> Grounds {
+        let key = caller.api_key.as_ref();
+        let user = Localpart::parse(&caller.name).ok();
+        let user = user.filter(|_| key.is_none());
+        Grounds {
+            key: key.and_then(|(name, _)| Some(state.keys.get(name)?.unused())),
+            is_admin: user
+                .as_ref()
+                .is_some_and(|name| is_admin(state, &self.jid(name))),
+            is_locked: state.lockouts.contains(&caller.name),
+            user: user.and_then(|name| state.users.get(&name).cloned()),
+            api_secret: API_SECRET.get(state).map(str::to_owned),
+            is_api_enabled: API_ENABLED.get(state),
+        }
+    }
+
+    /// Whether the caller's permissions have not expired.
+    pub fn is_in_time(&self, caller: &Caller) -> bool {
+        let now = Timestamp::now();
+        let key = caller.api_key.as_ref().map(|(_, key)| &key.rights);
+        let rights = key.or(caller.assistant.as_deref());
+        rights.is_none_or(|rights| !rights.are_over(now))
+    }
+}

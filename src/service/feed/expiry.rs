@@ -1,0 +1,93 @@
+//! Change feed retention. Expiry goes through the log, so that all nodes drop the same entries.
+
+use std::io;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_state::Command;
+use hearth_state::changes::{Changes, Command as Change, Entry, Mark};
+use hearth_store::{LedgerReader, Order, Space};
+
+use crate::properties::{FEED_DAYS, FEED_ENTRIES};
+use crate::{Service, ServiceError};
+
+const DAY: i64 = 24 * 3600 * 1000;
+
+impl Service {
+    /// Expires the entries that exceed the age or count limit at this time.
+    ///
+    /// # Errors
+    /// The table cannot be read, or the cluster is unavailable.
+    pub async fn expire_changes(&self, at: Timestamp) -> Result<(), ServiceError> {
+        let state = self.local();
+        let days = Some(FEED_DAYS.get(&state)).filter(|days| *days >= 0);
+        let before = days.map_or(i64::MIN, |days| {
+            at.0.saturating_sub(days.saturating_mul(DAY))
+        });
+        let most = u64::try_from(FEED_ENTRIES.get(&state)).unwrap_or(u64::MAX);
+        let (ledger, changes) = (Arc::clone(&self.parts.ledgers), state.changes.clone());
+        let find = move || last_to_expire(&*ledger, &changes, before, most);
+        let found = tokio::task::spawn_blocking(find).await;
+        let found = found.map_err(ServiceError::internal)?;
+        if let Some(upto) = found.map_err(ServiceError::internal)? {
+            self.act_alone(Command::Changes(Change::Expire(upto)))
+                .await?;
+            tracing::info!(upto = upto.index, "old changes have expired");
+        }
+        Ok(())
+    }
+}
+
+/// The newest entry that is older than `before`, or has at least `max_entries` after it.
+fn last_to_expire(
+    ledger: &dyn LedgerReader,
+    changes: &Changes,
+    before: i64,
+    most: u64,
+) -> io::Result<Option<Mark>> {
+    let all = changes.keys();
+    let beyond = all.end.saturating_sub(most).clamp(all.start, all.end);
+    let mut left = beyond..all.end;
+    while !left.is_empty() {
+        let middle = left.start + (left.end - left.start) / 2;
+        let stored = ledger.get(Space::Changes, middle)?;
+        let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
+        let entry = entry.map_err(io::Error::other)?;
+        // Entries from before a restore are missing.
+        match entry.is_none_or(|entry| entry.at.0 < before) {
+            true => left.start = middle + 1,
+            false => left.end = middle,
+        }
+    }
+    // Entries that a restored backup lacks do not have to be expired.
+    let expiring = all.start..left.start;
+    let last = ledger.range(Space::Changes, expiring, Order::Descending, 1)?;
+    let Some((number, bytes)) = last.first() else {
+        return Ok(None);
+    };
+    let entry = Entry::decode(bytes).map_err(io::Error::other)?;
+    let (number, index) = (*number, entry.index);
+    Ok(Some(Mark { number, index }))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use crate::feed::tests::written;
+
+    #[test]
+    fn what_is_too_old_or_too_much_expires() {
+        // Entry n has log index 10n and is from second n.
+        let (book, changes) = written(100);
+        let upto = |before, most| {
+            let found = last_to_expire(&book, &changes, before, most).unwrap();
+            found.map(|mark| (mark.number, mark.index))
+        };
+        assert_eq!(upto(0, 1000), None);
+        assert_eq!(upto(40_000, 1000), Some((39, 390)));
+        assert_eq!(upto(0, 30), Some((70, 700)));
+        assert_eq!(upto(90_000, 30), Some((89, 890)));
+        assert_eq!(upto(i64::MAX, 1000), Some((100, 1000)));
+    }
+}

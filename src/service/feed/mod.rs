@@ -1,0 +1,301 @@
+//! The change feed: reads the changes after a given position.
+//!
+//! ```text
+//! log ─▶ state: which items an entry has touched ─▶ table on disk ─▶ Reader at an older position
+//!                                                      └─▶ Feed::recent ─▶ Readers at the head
+//! ```
+//!
+//! A reader costs only a cursor into the table, not a queue. All nodes have the same table, so a
+//! reader can resume on any of them.
+
+mod auth_snapshot;
+mod expiry;
+mod recent;
+#[cfg(test)]
+mod roster_tests;
+#[cfg(test)]
+mod tests;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use auth_snapshot::Grounds;
+use hearth_base::clock::Timestamp;
+use hearth_base::position::{Life, Position};
+use hearth_state::State;
+use hearth_state::changes::{Changes, Entry, FORMAT};
+use hearth_store::{LedgerReader, Order, Space};
+use recent::Recent;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+
+use super::{Service, ServiceError};
+
+/// The maximum number of open streams on this node.
+const STREAMS_MAX: usize = 1000;
+/// How many entries are read at a time.
+const STEP: usize = 128;
+
+/// The state shared by the feed readers on this node.
+pub struct Feed {
+    recent: Recent,
+    streams: Arc<Semaphore>,
+    /// Whether the node is stopping, so that readers reconnect elsewhere.
+    stopping: watch::Sender<bool>,
+}
+
+impl Default for Feed {
+    fn default() -> Self {
+        Self {
+            recent: Recent::default(),
+            streams: Arc::new(Semaphore::new(STREAMS_MAX)),
+            stopping: watch::Sender::new(false),
+        }
+    }
+}
+
+impl Feed {
+    /// A permit for one more stream, held until it is dropped. `None` at the limit.
+    pub fn stream(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.streams).try_acquire_owned().ok()
+    }
+
+    /// How many streams are open.
+    pub fn streams(&self) -> usize {
+        STREAMS_MAX - self.streams.available_permits()
+    }
+
+    /// Ends all streams.
+    pub fn stop(&self) {
+        self.stopping.send_replace(true);
+    }
+
+    /// Waits until the streams have to end.
+    pub async fn stopped(&self) {
+        // The sender lives as long as `self`.
+        let _ = self.stopping.subscribe().wait_for(|stops| *stops).await;
+    }
+}
+
+/// The changes after a position have expired, or the position is from an earlier epoch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lost {
+    /// The oldest position from which a reader can still resume.
+    pub oldest: Position,
+    pub now: Position,
+}
+
+/// Why the feed cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum FollowError {
+    #[error("these changes are no longer kept")]
+    Lost(Lost),
+    #[error(transparent)]
+    Service(#[from] ServiceError),
+}
+
+/// A reader's cursor into the feed table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Place {
+    /// The key of the next entry.
+    number: u64,
+    /// How many of that entry's touches the reader has consumed.
+    skip: usize,
+}
+
+/// A feed entry, and how many of its touches the reader has already consumed.
+pub struct News {
+    pub entry: Arc<Entry>,
+    pub skip: usize,
+}
+
+/// A reader of the change feed.
+pub struct Reader {
+    service: Arc<Service>,
+    place: Place,
+    position: Position,
+}
+
+impl Service {
+    /// The position of this log index.
+    pub fn position(&self, index: u64) -> Position {
+        Position {
+            life: Life::of(self.parts.backups.cluster),
+            index,
+            event: None,
+        }
+    }
+
+    /// Starts reading the changes after a position, or from now on if there is none.
+    ///
+    /// # Errors
+    /// See [`FollowError`]. [`ServiceError::NotNow`] while the cluster's store format has no feed.
+    pub async fn follow(self: &Arc<Self>, after: Option<Position>) -> Result<Reader, FollowError> {
+        // A linearizable read brings this node up to any position that another node has issued.
+        let state = self.read().await?;
+        if state.nodes.format() < FORMAT {
+            let why = "There is no feed until all nodes run the new release";
+            return Err(ServiceError::NotNow(why.to_owned()).into());
+        }
+        let now = self.position(state.index);
+        let position = after.unwrap_or(now);
+        let lost = || FollowError::Lost(self.too_old(&state));
+        if position.life != now.life || position.order() > now.order() {
+            return Err(lost());
+        }
+        let (ledger, changes) = (Arc::clone(&self.parts.ledgers), state.changes.clone());
+        let find = move || place_after(&*ledger, &changes, &position);
+        let found = tokio::task::spawn_blocking(find).await;
+        let found = found.map_err(ServiceError::internal)?;
+        let place = found.map_err(ServiceError::internal)?.ok_or_else(lost)?;
+        Ok(Reader {
+            service: Arc::clone(self),
+            place,
+            position,
+        })
+    }
+
+    /// The age of the oldest retained change. Reads from disk.
+    pub fn kept_changes(&self, state: &State) -> Option<Duration> {
+        let oldest = state.changes.keys().start;
+        let stored = self.parts.ledgers.get(Space::Changes, oldest).ok()??;
+        let age = Timestamp::now().0 - Entry::decode(&stored).ok()?.at.0;
+        Some(Duration::from_millis(age.try_into().ok()?))
+    }
+
+    fn too_old(&self, state: &State) -> Lost {
+        Lost {
+            oldest: self.position(state.changes.expired().index),
+            now: self.position(state.index),
+        }
+    }
+}
+
+impl Reader {
+    /// The position up to which the reader has consumed the feed.
+    pub fn position(&self) -> Position {
+        self.position
+    }
+
+    /// The next entries, without waiting for new ones.
+    ///
+    /// # Errors
+    /// They have expired, or the disk failed.
+    pub async fn next(&mut self) -> Result<Vec<News>, FollowError> {
+        let state = self.service.local();
+        let (first, newest) = (self.place.number, state.changes.newest());
+        if first > newest.number {
+            let now = self.service.position(state.index);
+            if now.order() > self.position.order() {
+                self.position = now;
+            }
+            return Ok(Vec::new());
+        }
+        let keys = first..newest.number + 1;
+        let found = match self.service.feed.recent.from(first) {
+            Some(entries) => entries,
+            None => read(&self.service, keys).await?,
+        };
+        let is_whole = found.first().is_some_and(|(number, _)| *number == first);
+        if !is_whole || !self.service.local().changes.keys().contains(&first) {
+            return Err(FollowError::Lost(self.service.too_old(&state)));
+        }
+        let mut skip = self.place.skip;
+        let news = found.into_iter().map(|(_, entry)| News {
+            entry,
+            skip: std::mem::take(&mut skip),
+        });
+        Ok(news.collect())
+    }
+
+    /// Advances the reader past the first `touches` touches of its next entry.
+    pub fn took(&mut self, entry: &Entry, touches: usize) {
+        let given = entry
+            .before
+            .saturating_add(u32::try_from(touches).unwrap_or(u32::MAX));
+        self.position = Position {
+            index: entry.index,
+            event: given.checked_sub(1),
+            ..self.position
+        };
+        self.place = match touches < entry.touches.len() {
+            true => Place {
+                skip: touches,
+                ..self.place
+            },
+            false => Place {
+                number: self.place.number + 1,
+                skip: 0,
+            },
+        };
+    }
+
+    /// Waits until there is an entry for the reader.
+    pub async fn changed(&self) {
+        let (service, next) = (&self.service, self.place.number);
+        service.feed.recent.reached(service, next).await;
+    }
+}
+
+/// Entries of the feed table, with their keys.
+type Entries = Vec<(u64, Arc<Entry>)>;
+
+async fn read(service: &Service, keys: Range<u64>) -> Result<Entries, ServiceError> {
+    let ledger = Arc::clone(&service.parts.ledgers);
+    let read = move || {
+        let found = ledger.range(Space::Changes, keys, Order::Ascending, STEP)?;
+        let decode = |(number, bytes): (u64, bytes::Bytes)| {
+            let entry = Entry::decode(&bytes).map_err(std::io::Error::other)?;
+            Ok((number, Arc::new(entry)))
+        };
+        found.into_iter().map(decode).collect()
+    };
+    let read: Result<std::io::Result<Entries>, _> = tokio::task::spawn_blocking(read).await;
+    let read = read.map_err(ServiceError::internal)?;
+    read.map_err(ServiceError::internal)
+}
+
+/// The cursor of the first change after a position. `None` if some of those changes have expired.
+fn place_after(
+    ledger: &dyn LedgerReader,
+    changes: &Changes,
+    after: &Position,
+) -> std::io::Result<Option<Place>> {
+    let (expired, newest) = (changes.expired(), changes.newest());
+    // The changes of a log entry may have expired only in part.
+    if after.index < expired.index || (after.index == expired.index && after.event.is_some()) {
+        return Ok(None);
+    }
+    if after.index > newest.index {
+        let (number, skip) = (newest.number + 1, 0);
+        return Ok(Some(Place { number, skip }));
+    }
+    let mut numbers = changes.keys();
+    let mut skip = 0;
+    while !numbers.is_empty() {
+        let middle = numbers.start + (numbers.end - numbers.start) / 2;
+        let stored = ledger.get(Space::Changes, middle)?;
+        let entry = stored.map(|bytes| Entry::decode(&bytes)).transpose();
+        // Entries from before a restore are missing.
+        let entry = entry.map_err(std::io::Error::other)?;
+        match entry.and_then(|entry| unread(&entry, after)) {
+            Some(read) => (numbers.end, skip) = (middle, read),
+            None => numbers.start = middle + 1,
+        }
+    }
+    let number = numbers.start;
+    let skip = if number > newest.number { 0 } else { skip };
+    Ok(Some(Place { number, skip }))
+}
+
+/// How many touches of an entry are at or before the position. `None` if all of them are.
+fn unread(entry: &Entry, after: &Position) -> Option<usize> {
+    let read = match (entry.index.cmp(&after.index), after.event) {
+        (std::cmp::Ordering::Greater, _) => 0,
+        (std::cmp::Ordering::Equal, Some(event)) => {
+            (event + 1).saturating_sub(entry.before) as usize
+        }
+        _ => return None,
+    };
+    (read < entry.touches.len()).then_some(read)
+}

@@ -1,0 +1,98 @@
+//! An in-memory cache of the newest feed entries, which up to a thousand readers wait for.
+//!
+//! One of the readers watches the log on behalf of all, so there is no work while there are no
+//! readers.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use hearth_state::changes::Entry;
+use tokio::sync::{Mutex, watch};
+
+use super::{Entries, STEP, read};
+use crate::Service;
+
+/// The maximum number of cached entries.
+const KEPT: usize = 256;
+
+pub struct Recent {
+    /// The cached entries with their numbers, without gaps.
+    entries: RwLock<VecDeque<(u64, Arc<Entry>)>>,
+    /// The number of the newest entry that a reader has seen in the state.
+    newest: watch::Sender<u64>,
+    /// Held by the reader that watches the log.
+    turn: Mutex<()>,
+}
+
+impl Default for Recent {
+    fn default() -> Self {
+        Self {
+            entries: RwLock::default(),
+            newest: watch::Sender::new(0),
+            turn: Mutex::default(),
+        }
+    }
+}
+
+impl Recent {
+    /// The entries from this number on, if it is cached.
+    pub fn from(&self, number: u64) -> Option<Entries> {
+        let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
+        let (first, _) = entries.front()?;
+        let skip = usize::try_from(number.checked_sub(*first)?).ok()?;
+        let found: Entries = entries.iter().skip(skip).take(STEP).cloned().collect();
+        (!found.is_empty()).then_some(found)
+    }
+
+    /// Waits until the feed has an entry with this number.
+    pub async fn reached(&self, service: &Service, number: u64) {
+        let mut newest = self.newest.subscribe();
+        loop {
+            let seen = *newest.borrow_and_update();
+            if seen.max(service.local().changes.newest().number) >= number {
+                return;
+            }
+            tokio::select! {
+                _ = newest.changed() => {}
+                _turn = self.turn.lock() => self.look(service, number).await,
+            }
+        }
+    }
+
+    /// Watches the log until the entry exists, and notifies the other readers of new entries.
+    async fn look(&self, service: &Service, number: u64) {
+        loop {
+            let state = service.local();
+            let last = state.changes.newest().number;
+            if last > *self.newest.borrow() {
+                self.keep(service, last).await;
+                self.newest.send_replace(last);
+            }
+            if last >= number {
+                return;
+            }
+            service.applied(state.index + 1).await;
+        }
+    }
+
+    /// Loads new entries into the cache. If that fails, the readers read them from disk and get the
+    /// error themselves.
+    async fn keep(&self, service: &Service, last: u64) {
+        let next = {
+            let entries = self.entries.read().unwrap_or_else(PoisonError::into_inner);
+            entries.back().map_or(0, |(number, _)| number + 1)
+        };
+        let first = next.max((last + 1).saturating_sub(STEP as u64));
+        let Ok(new) = read(service, first..last + 1).await else {
+            return;
+        };
+        let mut entries = self.entries.write().unwrap_or_else(PoisonError::into_inner);
+        if first > next {
+            entries.clear(); // there is a gap
+        }
+        let known = entries.back().map_or(0, |(number, _)| *number);
+        entries.extend(new.into_iter().filter(|(number, _)| *number > known));
+        let surplus = entries.len().saturating_sub(KEPT);
+        entries.drain(..surplus);
+    }
+}

@@ -1,0 +1,228 @@
+//! HTTP file upload (XEP-0363): quotas, URLs, expiry and administration.
+//!
+//! ```text
+//! client ── slot ──▶ token ── upload ──▶ disks of a quorum ──▶ one Raft log entry
+//!                             upkeep: each node fetches missing files and deletes unreferenced ones
+//! ```
+
+mod replication;
+mod scrub;
+mod slots;
+mod upkeep;
+mod upload;
+
+use std::cmp::Reverse;
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain};
+pub use hearth_cluster::NotKept;
+use hearth_state::files::{Command as Change, File, FileId, Limits};
+use hearth_state::{Command, Refusal, Reply, State};
+pub use hearth_store::NotReceived;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+pub use slots::{NoSlot, Slot};
+pub use upkeep::start_workers;
+pub use upload::{NotTaken, Uploads};
+
+use super::properties::catalog;
+use super::{AuditText, Caller, Service, ServiceError};
+
+/// The longest media type (RFC 6838).
+const KIND_MAX: usize = 255;
+
+/// The characters that are percent-encoded in a file name: all but the unreserved ones.
+const PLAIN: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The maximum number of files expired by one log entry.
+const TOGETHER: usize = 1000;
+
+/// The JID of the upload service, or `None` if uploads are unavailable. An existing chat service
+/// with the same name takes precedence.
+pub fn service(state: &State, domain: &Domain) -> Option<BareJid> {
+    let is_on = state.nodes.format() >= 2 && catalog::UPLOAD_ENABLED.get(state);
+    let jid = BareJid::parse(&format!("upload.{domain}")).ok();
+    jid.filter(|jid| is_on && state.services.get(jid.domain()).is_none())
+}
+
+/// The type and subtype of a client-supplied media type, if it is well-formed (RFC 9110 §8.3.1).
+pub fn media_type(text: &str) -> Option<&str> {
+    let kind = text.split(';').next().unwrap_or_default().trim();
+    let is_token = |part: &str| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "!#$&-^_.+".contains(c);
+        !part.is_empty() && part.chars().all(is_plain)
+    };
+    let (first, second) = kind.split_once('/')?;
+    (is_token(first) && is_token(second) && kind.len() <= KIND_MAX).then_some(kind)
+}
+
+/// Whether the text is a valid base URL for files.
+pub fn is_url(text: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '?' | '#' | '"' | '<' | '>');
+    let rest = text.strip_prefix("https://").unwrap_or_default();
+    rest.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && rest.chars().all(is_plain)
+}
+
+/// The base URL for files: the configured one, or else the domain with this node's port.
+pub fn url(state: &State, domain: &Domain, port: Option<u16>) -> Option<String> {
+    if let Some(url) = catalog::UPLOAD_URL.get(state) {
+        return Some(url.trim_end_matches('/').to_owned());
+    }
+    let host = idna::domain_to_ascii(domain.as_str()).ok()?;
+    Some(format!("https://{host}:{}", port?))
+}
+
+/// The URL of a file, valid on every node.
+pub fn address(url: &str, id: &FileId, name: &str) -> String {
+    format!("{url}/{id}/{}", plain(name))
+}
+
+/// Percent-encodes a file name for use in URLs and headers.
+pub fn plain(name: &str) -> impl Display {
+    utf8_percent_encode(name, PLAIN)
+}
+
+fn limits(state: &State) -> Limits {
+    Limits {
+        total: catalog::UPLOAD_MAX_TOTAL.get(state),
+        day: catalog::UPLOAD_MAX_PER_DAY.get(state),
+    }
+}
+
+/// The size of the largest file that can be uploaded.
+pub fn largest(state: &State) -> u64 {
+    let Limits { total, day } = limits(state);
+    catalog::UPLOAD_MAX_FILE.get(state).min(total).min(day)
+}
+
+/// The files of one user, or of all users, whose names contain `text`. Sorted largest first if
+/// `by_size` is set, otherwise newest first.
+pub fn listed(
+    state: &State,
+    user: Option<&str>,
+    text: &str,
+    by_size: bool,
+) -> Vec<(u64, Arc<File>)> {
+    let text = text.to_lowercase();
+    let files = state.files.iter().rev();
+    let files = files.filter(|(_, file)| {
+        let is_theirs = user.is_none_or(|user| *file.owner == *user);
+        is_theirs && (text.is_empty() || file.name.to_lowercase().contains(&text))
+    });
+    let files = files.map(|(number, file)| (number, Arc::clone(file)));
+    let mut files: Vec<_> = files.collect();
+    if by_size {
+        files.sort_by_key(|(_, file)| Reverse(file.size));
+    }
+    files
+}
+
+/// The time at which enough old files will have expired to free `size` bytes.
+fn room_at(state: &State, size: u64) -> Option<Timestamp> {
+    let days = Some(catalog::UPLOAD_DAYS.get(state)).filter(|days| *days > 0)?;
+    let (used, total) = (
+        state.files.bytes().saturating_add(size),
+        catalog::UPLOAD_MAX_TOTAL.get(state),
+    );
+    let mut beyond = used.saturating_sub(total);
+    let enough = state.files.iter().find(|(_, file)| {
+        beyond = beyond.saturating_sub(file.size);
+        beyond == 0
+    });
+    enough.map(|(_, file)| file.uploaded.later(DAY * days))
+}
+
+impl Service {
+    /// Keeps only the files of which no reachable node has a copy.
+    pub async fn retain_unavailable(&self, state: &State, files: &mut Vec<(u64, Arc<File>)>) {
+        let inventory = self.parts.cluster.file_inventory(&state.files).await;
+        files.retain(|(_, file)| inventory.is_unavailable(&file.hash));
+    }
+
+    /// Removes a file. Its content is deleted soon after, unless another file has the same content.
+    ///
+    /// # Errors
+    /// [`Refusal::FileNotFound`], or the cluster is unavailable.
+    pub async fn remove_file(&self, caller: &Caller, number: u64) -> Result<(), ServiceError> {
+        let absent = || Refusal::FileNotFound(number);
+        let state = self.read().await?;
+        let file = state.files.get(number).ok_or_else(absent)?;
+        let File { name, owner, .. } = &**file;
+        let text = AuditText::with(
+            format!("removed file {number} of user {owner}"),
+            format!("name = {name}"),
+        );
+        let remove = Command::Files(Change::Remove(vec![number]));
+        match self.act_for_reply(caller, text, remove).await? {
+            Reply::Count(0) => Err(absent().into()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Removes the files that have expired at `now`.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub(super) async fn expire_files(&self, now: Timestamp) -> Result<(), ServiceError> {
+        let state = self.local();
+        let days = catalog::UPLOAD_DAYS.get(&state);
+        if days == 0 {
+            return Ok(());
+        }
+        let since = now.earlier(DAY * days);
+        let old = state.files.iter();
+        let old = old.filter(|(_, file)| file.uploaded < since);
+        let old: Vec<u64> = old.map(|(number, _)| number).collect();
+        for some in old.chunks(TOGETHER) {
+            let remove = Command::Files(Change::Remove(some.to_vec()));
+            self.act_alone(remove).await?;
+        }
+        if !old.is_empty() {
+            tracing::info!(files = old.len(), "removed expired uploaded files");
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_has_the_name_in_letters_that_every_url_can_have() {
+        let id = FileId([1; 16]);
+        let address = address("https://example.org:5443", &id, "très cool/?.jpg");
+        let path = "01010101010101010101010101010101/tr%C3%A8s%20cool%2F%3F.jpg";
+        assert_eq!(address, format!("https://example.org:5443/{path}"));
+        for (url, is_one) in [
+            ("https://files.example.org", true),
+            ("https://[2001:db8::1]:5443/files/", true),
+            ("http://files.example.org", false),
+            ("https://", false),
+            ("https://files.example.org/?", false),
+            ("https://files example.org", false),
+        ] {
+            assert_eq!(is_url(url), is_one, "{url}");
+        }
+    }
+
+    #[test]
+    fn a_media_type_has_no_parameters_and_no_odd_letters() {
+        for (text, kind) in [
+            ("text/plain; charset=utf-8", Some("text/plain")),
+            ("image/svg+xml", Some("image/svg+xml")),
+            ("image", None),
+            ("image/", None),
+            ("text/html\r\nX: y", None),
+        ] {
+            assert_eq!(media_type(text), kind);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! The background workers for uploaded files: replication, inventory, scrub and sweep.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_cluster::raft_group::RaftMember;
+use tokio::task::spawn_blocking;
+use tokio::time::Instant;
+
+use super::replication::{self, Replicator};
+use super::scrub::Scrub;
+use crate::{Service, ServiceError};
+
+const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+/// The longest delay of the first scrub after a start.
+const SCRUB_START_DELAY: Duration = Duration::from_secs(600);
+/// How often the leader counts copies while all is well, and while files are missing.
+const INVENTORY_INTERVAL: Duration = Duration::from_secs(30);
+const INVENTORY_RECHECK: Duration = Duration::from_secs(1);
+/// The pause after an inventory is at least this many times its duration.
+const INVENTORY_PAUSE_FACTOR: u32 = 10;
+
+/// Starts the workers.
+pub fn start_workers(service: &Arc<Service>) {
+    let workers = service.workers();
+    workers.spawn(
+        Worker::per_node("file-replication").every(replication::INTERVAL),
+        Replicator::new(Arc::clone(service)),
+    );
+    workers.spawn(
+        Worker::leader_only("file-inventory").every(INVENTORY_RECHECK),
+        CopyCounter {
+            service: Arc::clone(service),
+            due: Instant::now(),
+        },
+    );
+    let interval = Duration::from_secs(service.config().files.scrub_interval_s);
+    workers.spawn(
+        Worker::per_node("file-scrub").initial_delay(interval.min(SCRUB_START_DELAY)),
+        Scrub {
+            service: Arc::clone(service),
+            interval,
+            queue: Vec::new(),
+        },
+    );
+    let sweep = Worker::per_node("file-sweep").every(SWEEP_INTERVAL);
+    let service = Arc::clone(service);
+    workers.spawn(sweep.initial_delay(SWEEP_INTERVAL), move || {
+        sweep_files(Arc::clone(&service))
+    });
+}
+
+/// Counts the files that are stored on fewer than a quorum of voters. It also covers nodes of older
+/// releases, which report nothing themselves.
+struct CopyCounter {
+    service: Arc<Service>,
+    due: Instant,
+}
+
+impl Task for CopyCounter {
+    async fn run(&mut self) -> RunResult {
+        let (cluster, started) = (&self.service.parts.cluster, Instant::now());
+        let gauges = cluster.file_gauges();
+        let is_well = gauges.missing.load(Ordering::Relaxed) == 0
+            && gauges.under_replicated.load(Ordering::Relaxed) == 0;
+        if is_well && started < self.due {
+            return Ok(Next::Skipped);
+        }
+        let state = self.service.local();
+        let inventory = cluster.file_inventory(&state.files).await;
+        let count = inventory.under_replicated(&cluster.group().members());
+        gauges.under_replicated.store(count, Ordering::Relaxed);
+        self.due = Instant::now() + INVENTORY_INTERVAL;
+        let pause = started.elapsed() * INVENTORY_PAUSE_FACTOR;
+        let pause = pause.clamp(INVENTORY_RECHECK, INVENTORY_INTERVAL);
+        Ok(Next::After(pause))
+    }
+
+    fn step_down(&mut self) {
+        let gauges = self.service.parts.cluster.file_gauges();
+        gauges.under_replicated.store(0, Ordering::Relaxed);
+    }
+}
+
+/// Deletes the files that no upload refers to any more.
+async fn sweep_files(service: Arc<Service>) -> RunResult {
+    let state = match service.read().await {
+        Err(ServiceError::Unavailable(_)) => return Ok(Next::Skipped),
+        state => state?,
+    };
+    if service.parts.backups.are_read() {
+        return Ok(Next::Skipped);
+    }
+    let store = service.parts.cluster.files().clone();
+    store.rescan().await?;
+    let delete = move || {
+        let used = state.files.hashes();
+        store.delete_unused(|hash| used.contains(hash))
+    };
+    spawn_blocking(delete).await??;
+    Ok(Next::Idle)
+}

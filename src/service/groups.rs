@@ -1,0 +1,298 @@
+//! User groups: definitions, membership and sharing in rosters.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BadJid, BareJid};
+use hearth_base::userref::user_reference;
+use hearth_state::groups::{Command as Group, Definition, Sharing};
+use hearth_state::{Command, Refusal, State};
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// The maximum length of a group name, in characters.
+pub const NAME_MAX: usize = 50;
+/// The maximum length of a group description, in characters.
+pub const DESCRIPTION_MAX: usize = 255;
+/// The maximum length of a member's JID, in characters.
+pub const MEMBER_MAX: usize = 100;
+/// The maximum length of a group's display name in rosters, in characters. It is the limit for any
+/// roster group.
+pub const DISPLAY_NAME_MAX: usize = 255;
+/// The maximum number of other groups that a group can be shared with.
+pub const SHARED_WITH_MAX: usize = 1000;
+/// How much of a list the audit log shows, in characters.
+const SHOWN_MAX: usize = 1000;
+
+/// A group as submitted by a client. An update keeps the lists that are `None`.
+#[derive(Clone, Debug, Default)]
+pub struct Description {
+    pub description: Option<String>,
+    /// Whether its members see each other in their rosters.
+    pub shared: bool,
+    /// Who else has the members in their roster. An update keeps this, too, if it is `None`.
+    pub sharing: Option<Sharing>,
+    /// Users by JID or name.
+    pub admins: Option<Vec<String>>,
+    pub members: Option<Vec<String>>,
+}
+
+impl Service {
+    /// # Errors
+    /// Those of `POST /groups`.
+    pub async fn create_group(
+        &self,
+        caller: &Caller,
+        name: String,
+        group: Description,
+    ) -> Result<(), ServiceError> {
+        check_name(&name)?;
+        let definition = self.group_definition(caller, &name, group).await?;
+        let text = AuditText::with(format!("created new group {name}"), details(&definition));
+        let command = Command::Groups(Group::Create { name, definition });
+        self.act(caller, text, command).await
+    }
+
+    /// # Errors
+    /// Those of `PUT /groups/{groupName}`.
+    pub async fn update_group(
+        &self,
+        caller: &Caller,
+        name: String,
+        group: Description,
+    ) -> Result<(), ServiceError> {
+        let exists = |state: &State| match state.groups.contains(&name) {
+            true => Ok(()),
+            false => Err(Refusal::GroupNotFound(name.clone())),
+        };
+        let definition = self.group_definition(caller, &name, group).await;
+        let definition = self.refused_first(caller, definition, exists).await?;
+        let text = AuditText::with(format!("edited group {name}"), details(&definition));
+        let command = Command::Groups(Group::Update { name, definition });
+        self.act(caller, text, command).await
+    }
+
+    /// # Errors
+    /// [`Refusal::GroupNotFound`], or the cluster is unavailable.
+    pub async fn delete_group(&self, caller: &Caller, name: String) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("deleted group {name}"));
+        let command = Command::Groups(Group::Delete(name));
+        self.act(caller, text, command).await
+    }
+
+    /// Makes a user a member of groups. Missing groups are created.
+    ///
+    /// # Errors
+    /// [`Invalid::GroupName`] or [`Invalid::TooLong`] about a group, then [`Invalid::Username`]; or
+    /// a group is full.
+    pub async fn join_groups(
+        &self,
+        caller: &Caller,
+        user: &str,
+        groups: Vec<String>,
+    ) -> Result<(), ServiceError> {
+        groups.iter().try_for_each(|name| check_name(name))?;
+        let jid = self.member(user)?;
+        let text = AuditText::with(
+            format!("added group member to {}", shortened(&groups)),
+            format!("username = {jid}"),
+        );
+        let command = Command::Groups(Group::Join { jid, groups });
+        self.act(caller, text, command).await
+    }
+
+    /// Makes a user a member of exactly these groups. Groups that the user is an admin of are kept.
+    ///
+    /// # Errors
+    /// As [`Service::join_groups`].
+    pub async fn join_only_groups(
+        &self,
+        caller: &Caller,
+        user: &str,
+        groups: Vec<String>,
+    ) -> Result<(), ServiceError> {
+        groups.iter().try_for_each(|name| check_name(name))?;
+        let jid = self.member(user)?;
+        let text = AuditText::with(
+            format!("updated group membership for {jid}"),
+            format!("groups = {}", shortened(&groups)),
+        );
+        let command = Command::Groups(Group::JoinOnly { jid, groups });
+        self.act(caller, text, command).await
+    }
+
+    /// Removes a user from groups, as a member and as an admin.
+    ///
+    /// # Errors
+    /// [`Refusal::GroupNotFound`] with the first group that is missing, then [`Invalid::Username`].
+    pub async fn leave_groups(
+        &self,
+        caller: &Caller,
+        user: &str,
+        groups: Vec<String>,
+    ) -> Result<(), ServiceError> {
+        let exist = |state: &State| {
+            let missing = groups.iter().find(|name| !state.groups.contains(name));
+            missing.map_or(Ok(()), |name| Err(Refusal::GroupNotFound(name.clone())))
+        };
+        let jid = self.refused_first(caller, self.member(user), exist).await?;
+        let text = AuditText::with(
+            format!("updated group membership for {}", shortened(&groups)),
+            format!("removed username = {jid}"),
+        );
+        let command = Command::Groups(Group::Leave { jid, groups });
+        self.act(caller, text, command).await
+    }
+
+    fn member(&self, user: &str) -> Result<BareJid, ServiceError> {
+        let jid = self.user_reference(user);
+        jid.map_err(|_| Invalid::Username(user.into()).into())
+    }
+
+    fn user_reference(&self, text: &str) -> Result<BareJid, BadJid> {
+        let jid = user_reference(text, self.domain())?;
+        match jid.chars().count() {
+            0..=MEMBER_MAX => Ok(jid),
+            _ => Err(BadJid::LocalpartTooLong),
+        }
+    }
+
+    async fn group_definition(
+        &self,
+        caller: &Caller,
+        name: &str,
+        group: Description,
+    ) -> Result<Definition, ServiceError> {
+        let description = group.description.as_deref().unwrap_or_default();
+        Invalid::if_longer(description, DESCRIPTION_MAX, "description", name)?;
+        Ok(Definition {
+            members: self.references(group.members, Invalid::Member)?,
+            admins: self.references(group.admins, Invalid::Admin)?,
+            description: group.description.map(Into::into),
+            shared: group.shared,
+            sharing: match group.sharing {
+                Some(sharing) => self.new_sharing(caller, name, sharing).await?,
+                None => None,
+            },
+        })
+    }
+
+    /// The new sharing settings of a group. `None` if they are unchanged, so that the definition is
+    /// also accepted by a cluster in which some nodes run a release without sharing settings.
+    async fn new_sharing(
+        &self,
+        caller: &Caller,
+        name: &str,
+        mut sharing: Sharing,
+    ) -> Result<Option<Sharing>, ServiceError> {
+        check_sharing(name, &mut sharing)?;
+        let state = self.read_for(caller).await?;
+        let stored = state.groups.get(name).map(|group| &group.sharing);
+        let is_known = |other: &Arc<str>| {
+            let is_stored = stored.is_some_and(|stored| stored.with_groups.contains(other));
+            is_stored || state.groups.contains(other)
+        };
+        if let Some(missing) = sharing.with_groups.iter().find(|other| !is_known(other)) {
+            return Err(Refusal::GroupNotFound(missing.to_string()).into());
+        }
+        let is_new = sharing != stored.cloned().unwrap_or_default();
+        Ok(is_new.then_some(sharing))
+    }
+
+    fn references(
+        &self,
+        given: Option<Vec<String>>,
+        invalid: fn(String) -> Invalid,
+    ) -> Result<Option<Vec<BareJid>>, Invalid> {
+        let user = |text: String| self.user_reference(&text).map_err(|_| invalid(text));
+        given
+            .map(|list| list.into_iter().map(user).collect())
+            .transpose()
+    }
+}
+
+/// Validates sharing settings, and drops the values that have no effect.
+pub(super) fn check_sharing(name: &str, sharing: &mut Sharing) -> Result<(), Invalid> {
+    let title = sharing.display_name.as_deref().unwrap_or_default();
+    Invalid::if_unwritable(title, "The display name")?;
+    Invalid::if_longer(title, DISPLAY_NAME_MAX, "display name", name)?;
+    let is_title = |title: &Arc<str>| !title.trim().is_empty() && **title != *name;
+    sharing.display_name = sharing.display_name.take().filter(is_title);
+    sharing.with_groups.remove(name);
+    if sharing.with_groups.len() > SHARED_WITH_MAX {
+        let (what, most) = ("groups that see it", SHARED_WITH_MAX);
+        let of = name.to_owned();
+        return Err(Invalid::TooMany { what, most, of });
+    }
+    Ok(())
+}
+
+pub(super) fn check_name(name: &str) -> Result<(), Invalid> {
+    if name.trim().is_empty() {
+        return Err(Invalid::GroupName);
+    }
+    Invalid::if_unwritable(name, "The group name")?;
+    Invalid::if_longer(name, NAME_MAX, "group name", name)
+}
+
+fn details(definition: &Definition) -> Vec<String> {
+    let list = |jids: &Option<Vec<BareJid>>| match jids {
+        Some(jids) => shortened(jids),
+        None => "(unchanged)".into(),
+    };
+    let description = definition.description.as_deref().unwrap_or_default();
+    let (admins, members) = (list(&definition.admins), list(&definition.members));
+    let shared = definition.shared;
+    let mut lines = vec![
+        format!("description = {description}"),
+        format!("shared = {shared}, admins = {admins}, members = {members}"),
+    ];
+    if let Some(sharing) = &definition.sharing {
+        let groups: Vec<_> = sharing.with_groups.iter().collect();
+        lines.push(format!(
+            "display name = {}, shared with everybody = {}, shared with groups = {}",
+            sharing.display_name.as_deref().unwrap_or_default(),
+            sharing.with_everybody,
+            shortened(&groups),
+        ));
+    }
+    lines
+}
+
+/// Formats a list for the audit log, truncating a long one.
+fn shortened(items: &[impl AsRef<str>]) -> String {
+    let mut text = String::new();
+    for (n, item) in items.iter().enumerate() {
+        if text.len() > SHOWN_MAX {
+            return format!("{text} and {} more", items.len() - n);
+        }
+        text.push_str(if n == 0 { "" } else { ", " });
+        text.push_str(item.as_ref());
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_audit_log_shows_the_beginning_of_a_long_list() {
+        assert_eq!(shortened(&["a", "b"]), "a, b");
+        assert_eq!(shortened(&[""; 0]), "");
+        let text = shortened(&vec!["x".repeat(500); 2000]);
+        assert!(text.ends_with(" and 1998 more") && text.len() < 2000);
+    }
+
+    #[test]
+    fn a_group_name_is_neither_blank_nor_long() {
+        let error = |name: &str| check_name(name).err();
+        assert_eq!(error("Night Shift"), None);
+        assert_eq!(error(&"é".repeat(50)), None);
+        assert_eq!(error(" \t"), Some(Invalid::GroupName));
+        assert!(matches!(error("a\u{1}b"), Some(Invalid::Unwritable(_))));
+        assert!(matches!(
+            error(&"x".repeat(51)),
+            Some(Invalid::TooLong { .. })
+        ));
+    }
+}

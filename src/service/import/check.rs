@@ -1,0 +1,404 @@
+//! Validates imported objects and converts them to the types of the state.
+//!
+//! Nothing here reads the state, so a dump can be checked before a cluster exists.
+
+use std::collections::BTreeMap;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::groupjid;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart, Resource};
+use hearth_base::secrets::{DEFAULT_ITERATIONS, Verifier};
+use hearth_base::userref::user_reference;
+use hearth_base::xml::is_allowed;
+use hearth_state::groups::Definition as GroupDefinition;
+use hearth_state::messages::{Handling, Message as Sent, Restored};
+use hearth_state::pubsub::{self, Host, Limits, Restoration, Setting};
+use hearth_state::rooms;
+use hearth_state::rooms::{Address, AffiliationEntry, Definition, Past, UserOrGroup};
+use hearth_state::rosters::{Contact, List, REQUEST_SIZE_MAX};
+use hearth_state::services::{MucService, domain_of};
+use hearth_state::users::User;
+use hearth_xml::{Element, StanzaText, ns};
+
+use super::line::{
+    Account, ChatService, Document, Group, Message, Node, Room, RoomName, RoomVcard, Roster,
+};
+use crate::rooms::services;
+use crate::rosters::{GROUPS_MAX, JID_MAX, NICKNAME_MAX};
+use crate::users::{KEY_MAX, NAME_MAX, USERNAME_MAX};
+use crate::{Invalid, groups};
+
+/// The largest vCard, in bytes. All nodes keep it in memory.
+pub const VCARD_MAX: usize = 1 << 20;
+/// The largest element of private storage, in bytes.
+pub const PRIVATE_MAX: usize = 256 << 10;
+/// The largest payload of an item, in bytes.
+pub const PAYLOAD_MAX: usize = 1 << 20;
+/// The longest name of a node or an item, in bytes.
+const NODE_NAME_MAX: usize = 1023;
+/// The maximum length of a room's title, description, subject or password.
+pub const ROOM_TEXT_MAX: usize = 4_000;
+
+type Checked<T> = Result<T, Invalid>;
+
+fn wrong(why: impl Into<String>) -> Invalid {
+    Invalid::Import(why.into())
+}
+
+/// Validates a username.
+pub fn username(given: &str) -> Checked<Localpart> {
+    let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.to_owned()))?;
+    Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;
+    Ok(name)
+}
+
+/// Validates an account. Its creation time defaults to `now`.
+pub fn account(account: Account, now: Timestamp) -> Checked<(Localpart, User)> {
+    let name = username(&account.username)?;
+    let text = |text: Option<String>, what| -> Checked<Option<Box<str>>> {
+        let text = text.filter(|text| !text.trim().is_empty());
+        Invalid::if_longer(text.as_deref().unwrap_or_default(), NAME_MAX, what, &name)?;
+        Ok(text.map(Into::into))
+    };
+    let mut credentials = account.credentials.into_iter();
+    let verifier = match credentials.next() {
+        Some(first) => Verifier::new(first, credentials.next()),
+        None => Verifier::nobody(DEFAULT_ITERATIONS),
+    };
+    let is_good =
+        |key: &String| (1..=KEY_MAX).contains(&key.chars().count()) && key.chars().all(is_allowed);
+    if !account.properties.iter().all(|(key, _)| is_good(key)) {
+        return Err(Invalid::Property(name.to_string()));
+    }
+    let properties: BTreeMap<String, String> = account.properties.into_iter().collect();
+    let created = account.created.unwrap_or(now);
+    let user = User {
+        name: text(account.name, "name")?,
+        email: text(account.email, "email")?,
+        verifier,
+        created,
+        modified: account.modified.unwrap_or(created),
+        properties: properties.into_iter().collect(),
+        rights: None,
+        entry: None,
+    };
+    Ok((name, user))
+}
+
+pub fn service(service: ChatService, server: &Domain) -> Checked<(Domain, MucService)> {
+    let ChatService {
+        name,
+        description,
+        hidden,
+    } = service;
+    let domain = domain_of(&name, server).ok_or_else(|| Invalid::ServiceName(name.clone()))?;
+    let description = description.filter(|text| !text.trim().is_empty());
+    let text = description.as_deref().unwrap_or_default();
+    Invalid::if_longer(text, services::DESCRIPTION_MAX, "description", &name)?;
+    let service = MucService {
+        name,
+        description,
+        hidden,
+    };
+    Ok((domain, service))
+}
+
+/// Parses one XML element of at most `most` bytes.
+fn element(text: &str, most: usize, what: &'static str) -> Checked<Element> {
+    if text.len() > most {
+        return Err(wrong(format!("{what} is larger than {} KiB", most / 1024)));
+    }
+    let read = Element::stored(text);
+    read.map_err(|_| wrong(format!("{what} is not well-formed XML")))
+}
+
+/// Parses the vCard of a user or a room.
+pub fn vcard_element(text: &str) -> Checked<Element> {
+    let vcard = element(text.trim(), VCARD_MAX, "the vCard")?;
+    match vcard.is("vCard", ns::VCARD) {
+        true => Ok(vcard),
+        false => Err(wrong("the element is not a vCard")),
+    }
+}
+
+pub fn vcard(document: Document) -> Checked<(Localpart, String)> {
+    let name = username(&document.username)?;
+    vcard_element(&document.xml)?;
+    Ok((name, document.xml.trim().to_owned()))
+}
+
+/// Returns the vCard as canonical XML, the form in which all PubSub items are stored.
+pub fn room_vcard(vcard: &RoomVcard, server: &Domain) -> Checked<(Address, String)> {
+    let address = address(&vcard.room, server)?;
+    Ok((address, vcard_element(&vcard.xml)?.to_string()))
+}
+
+/// Validates an element of private XML storage. Returns its owner, its key and the element.
+pub fn private(document: Document) -> Checked<(Localpart, String, String)> {
+    let name = username(&document.username)?;
+    let stored = element(document.xml.trim(), PRIVATE_MAX, "the private element")?;
+    if stored.namespace().is_empty() || stored.namespace() == ns::PRIVATE {
+        return Err(wrong("the private element has no namespace of its own"));
+    }
+    let key = format!("{} {}", stored.namespace(), stored.name());
+    Ok((name, key, document.xml.trim().to_owned()))
+}
+
+/// An item's payload as canonical XML.
+pub fn payload(written: &str) -> Checked<String> {
+    match written.trim() {
+        "" => Ok(String::new()),
+        text => element(text, PAYLOAD_MAX, "the item").map(|read| read.to_string()),
+    }
+}
+
+/// Whether this is a valid node name or item id.
+pub fn is_node_name(name: &str) -> bool {
+    (1..=NODE_NAME_MAX).contains(&name.len())
+}
+
+/// Validates a PubSub node. Missing timestamps of the node and its items default to `now`.
+pub fn node(node: Node, limits: Limits, now: Timestamp) -> Checked<Restoration> {
+    let host = match &node.username {
+        Some(name) => Host::Account(username(name)?),
+        None => Host::Service,
+    };
+    if !is_node_name(&node.name) || !node.items.iter().all(|item| is_node_name(&item.id)) {
+        return Err(wrong("a node name or an item id is empty or too long"));
+    }
+    let mut settings = node.settings;
+    if !node.items.is_empty() {
+        // The source server persisted these items, whatever the node's configuration says.
+        settings.push(Setting::Persists(true));
+    }
+    let affiliation = |(who, what): (String, _)| Ok((jid(&who)?.into_bare(), what));
+    let subscription = |(who, how): (String, _)| Ok((jid(&who)?, how));
+    let item = |item: super::line::Item| {
+        let publisher = item.publisher.as_deref().map(jid).transpose()?;
+        Ok(pubsub::Restored {
+            payload: payload(&item.payload)?.into(),
+            id: item.id.into(),
+            at: item.at.unwrap_or(now),
+            publisher: publisher.map(Jid::into_bare),
+        })
+    };
+    Ok(Restoration {
+        address: pubsub::Address::new(host, &node.name),
+        created: node.created.unwrap_or(now),
+        settings,
+        affiliations: node
+            .affiliations
+            .into_iter()
+            .map(affiliation)
+            .collect::<Checked<_>>()?,
+        subscriptions: node
+            .subscriptions
+            .into_iter()
+            .map(subscription)
+            .collect::<Checked<_>>()?,
+        items: node.items.into_iter().map(item).collect::<Checked<_>>()?,
+        replaces: false,
+        limits: Limits {
+            payload: u32::try_from(PAYLOAD_MAX).unwrap_or(u32::MAX),
+            ..limits
+        },
+    })
+}
+
+fn jid(text: &str) -> Checked<Jid> {
+    Jid::parse(text).map_err(|_| Invalid::Jid(text.to_owned()))
+}
+
+/// Validates a user's roster and pending subscription requests.
+pub fn roster(roster: Roster) -> Checked<List> {
+    let owner = username(&roster.username)?;
+    let mut contacts = BTreeMap::new();
+    for contact in roster.contacts {
+        let jid = jid(&contact.jid)?.into_bare();
+        Invalid::if_longer(&jid, JID_MAX, "jid", &owner)?;
+        let nickname = contact.nickname.filter(|name| !name.is_empty());
+        let given = nickname.as_deref().unwrap_or_default();
+        Invalid::if_longer(given, NICKNAME_MAX, "nickname", &owner)?;
+        let mut groups: Vec<Box<str>> = Vec::new();
+        for group in contact.groups {
+            Invalid::if_longer(&group, NICKNAME_MAX, "group", &owner)?;
+            Invalid::if_unwritable(&group, "The roster group")?;
+            if !group.trim().is_empty() && !groups.iter().any(|other| **other == *group) {
+                groups.push(group.into());
+            }
+        }
+        groups.truncate(GROUPS_MAX);
+        let entry = Contact {
+            nickname: nickname.map(Into::into),
+            groups: groups.into(),
+            subscription: contact.subscription,
+            asked: contact.asked && !contact.subscription.sees(),
+            approved: contact.approved && !contact.subscription.is_seen(),
+        };
+        contacts.insert(jid, entry);
+    }
+    let request = |(from, content): (String, String)| {
+        let from = jid(&from)?.into_bare();
+        let content = content_of(&content).filter(|text| text.len() <= REQUEST_SIZE_MAX);
+        Ok((from, content.unwrap_or_default().into()))
+    };
+    let requests = roster.requests.into_iter().map(request);
+    Ok(List {
+        owner,
+        contacts: contacts.into_iter().collect(),
+        requests: requests.collect::<Checked<_>>()?,
+    })
+}
+
+/// The children of a presence stanza, as canonical XML.
+fn content_of(presence: &str) -> Option<String> {
+    let presence = client_element(presence)?;
+    Some(presence.children().map(ToString::to_string).collect())
+}
+
+/// Parses an element that inherited the `jabber:client` namespace from its stream.
+fn client_element(text: &str) -> Option<Element> {
+    let inside = format!("<x xmlns='{}'>{text}</x>", ns::CLIENT);
+    let outside = Element::stored(&inside).ok()?;
+    let mut children = outside.children();
+    let element = children.next()?.clone();
+    children.next().is_none().then_some(element)
+}
+
+pub fn group(group: Group, server: &Domain) -> Checked<(String, GroupDefinition)> {
+    let Group {
+        name,
+        description,
+        shared,
+        mut sharing,
+        admins,
+        members,
+    } = group;
+    groups::check_name(&name)?;
+    groups::check_sharing(&name, &mut sharing)?;
+    let text = description.as_deref().unwrap_or_default();
+    Invalid::if_longer(text, groups::DESCRIPTION_MAX, "description", &name)?;
+    let people = |list: Vec<String>| -> Checked<Option<Vec<BareJid>>> {
+        let user = |text: String| user_reference(&text, server).map_err(|_| Invalid::Member(text));
+        list.into_iter().map(user).collect::<Checked<_>>().map(Some)
+    };
+    let definition = GroupDefinition {
+        description: description.map(Into::into),
+        shared,
+        sharing: Some(sharing),
+        admins: people(admins)?,
+        members: people(members)?,
+    };
+    Ok((name, definition))
+}
+
+pub fn address(name: &RoomName, server: &Domain) -> Checked<Address> {
+    let service = domain_of(&name.service, server);
+    let service = service.ok_or_else(|| Invalid::ServiceName(name.service.clone()))?;
+    let room = Localpart::parse(&name.room).map_err(|_| Invalid::RoomName(name.room.clone()))?;
+    Ok(Address { service, room })
+}
+
+pub fn room(room: Room, server: &Domain) -> Checked<Definition> {
+    let address = address(&room.name, server)?;
+    let settings = &room.settings;
+    let password = settings.password.as_ref().map(rooms::Password::expose);
+    let subject = room.subject.as_ref().map(|subject| subject.text.as_str());
+    let texts = [
+        settings.natural_name.as_deref(),
+        settings.description.as_deref(),
+        password,
+        subject,
+    ];
+    for text in texts.into_iter().flatten() {
+        Invalid::if_longer(text, ROOM_TEXT_MAX, "text", &address.room)?;
+    }
+    let mut nicks = Vec::new();
+    let mut affiliations = Vec::new();
+    for one in room.affiliations {
+        let who = jid(&one.jid)?;
+        let name = groupjid::decode(&who);
+        let nick = one.nickname.filter(|nick| !nick.is_empty());
+        if let Some(nick) = nick.and_then(|nick| Resource::parse(&nick).ok()) {
+            nicks.push((who.bare.clone(), nick));
+        }
+        affiliations.push(AffiliationEntry {
+            affiliation: one.affiliation,
+            name: name.map_or_else(|| UserOrGroup::Jid(who.bare.into()), UserOrGroup::Group),
+            once: false,
+        });
+    }
+    let subject = room.subject.filter(|subject| !subject.text.is_empty());
+    let past = Past {
+        subject: subject.as_ref().and_then(|subject| {
+            let by = subject.by.as_deref();
+            let by = by.and_then(|by| Resource::parse(by).ok());
+            subject.at.map(|at| (at, by))
+        }),
+        nicks,
+    };
+    Ok(Definition {
+        service: Some(room.name.service),
+        address,
+        permitted: true,
+        settings: room.settings,
+        subject: subject.map(|subject| subject.text.into()),
+        created: room.created,
+        modified: room.modified,
+        affiliations,
+        invite: false,
+        past: Some(past),
+    })
+}
+
+/// Whether the text is a well-formed message stanza.
+pub fn is_message(text: &str) -> bool {
+    client_element(text).is_some_and(|one| one.is("message", ns::CLIENT))
+}
+
+/// The namespace of archive markers that only the source server can interpret.
+const ARCHIVED: &str = "urn:xmpp:mam:tmp";
+const ADDRESSES: &str = "http://jabber.org/protocol/address";
+
+pub fn message(message: Message, server: &Domain) -> Checked<Restored> {
+    let (from, to) = (jid(&message.from)?, jid(&message.to)?);
+    let stanza = client_element(&message.stanza).filter(|one| one.is("message", ns::CLIENT));
+    let mut stanza = stanza.ok_or_else(|| wrong("the message is not a well-formed XML stanza"))?;
+    let is_ours = |by: Option<&str>| {
+        by.is_none_or(|by| by == server.as_str() || by.ends_with(&format!(".{server}")))
+    };
+    stanza.retain_children(|child| match child.namespace() {
+        ns::STANZA_ID => child.name() != "stanza-id",
+        ns::DELAY => !is_ours(child.attr("from")),
+        ns::OCCUPANT_ID | ARCHIVED => false,
+        // An `ofrom` address can reveal the real JID of a room occupant.
+        ADDRESSES => child
+            .children()
+            .all(|one| one.attr("type") != Some("ofrom")),
+        _ => true,
+    });
+    let body = stanza.child("body", ns::CLIENT).map(|body| body.text());
+    let body = body.map(|text| Box::from(&*text));
+    let said = match &message.said_by {
+        Some(by) => Some((jid(by)?, body.clone().unwrap_or_default())),
+        None => None,
+    };
+    let handling = Handling {
+        is_chat: stanza.attr("type") == Some("chat"),
+        has_body: body.is_some(),
+        is_transient: stanza.child("no-permanent-store", ns::HINTS).is_some(),
+        ..Handling::default()
+    };
+    stanza.remove_attr("from");
+    Ok(Restored {
+        at: message.at,
+        message: Sent {
+            from,
+            to,
+            stanza: StanzaText::new(stanza).as_str().into(),
+            handling,
+        },
+        waits: message.waits,
+        said,
+    })
+}

@@ -1,0 +1,105 @@
+//! Decides whether a user or group named in the dump exists here to receive its data and
+//! permissions.
+//!
+//! Nothing is stored for a name without a holder, because whoever takes the name would inherit it.
+
+use hearth_base::jid::{BareJid, Localpart};
+
+use super::line::Line;
+use super::{Fate, Fates, Run};
+
+const NO_SUCH_ACCOUNT: &str =
+    "there is no such account here or in the directory: add it and import again";
+const NO_SUCH_GROUP: &str =
+    "there is no such group here or in the directory: add it and import again";
+pub const REASSIGNED: &str =
+    "the name has changed hands: its holder was renamed or deleted after the first import";
+
+pub fn skipped(what: String, why: &str) -> (String, Fate) {
+    (what, Fate::Skipped(Some(why.to_owned())))
+}
+
+impl Run<'_> {
+    /// A dry run before the first import has not created the accounts and groups that the rest needs.
+    fn assumes_holders(&self) -> bool {
+        self.caller.is_trying() && !self.history.has_import()
+    }
+
+    pub(super) fn is_reassigned(&self, name: &str) -> bool {
+        let user = self.state.users.get(name);
+        user.is_some_and(|user| self.history.is_successor(name, user))
+    }
+
+    pub(super) fn is_reassigned_jid(&self, jid: &BareJid) -> bool {
+        let name = jid.local_user(self.service.domain());
+        name.is_some_and(|name| self.is_reassigned(&name))
+    }
+
+    fn why_skip_user(&self, name: &str) -> Option<&'static str> {
+        match self.state.users.contains(name) {
+            true => self.is_reassigned(name).then_some(REASSIGNED),
+            false => (!self.assumes_holders()).then_some(NO_SUCH_ACCOUNT),
+        }
+    }
+
+    /// The reason to skip this JID, if any. JIDs of other domains are never skipped.
+    pub(super) fn why_skip_jid(&self, jid: &BareJid) -> Option<&'static str> {
+        self.why_skip_user(&jid.local_user(self.service.domain())?)
+    }
+
+    pub(super) fn why_skip_group(&self, name: &str) -> Option<&'static str> {
+        match self.state.groups.contains(name) {
+            true => self.history.is_released_group(name).then_some(REASSIGNED),
+            false => (!self.assumes_holders()).then_some(NO_SUCH_GROUP),
+        }
+    }
+
+    /// Whether the last import of this kind of object had to skip the account, because it is newer.
+    /// Any other account that lacks a permission from the dump has lost it on purpose.
+    pub(super) fn is_newer_than_import(&self, jid: &BareJid, kind: &str) -> bool {
+        let name = jid.local_user(self.service.domain());
+        let user = name.and_then(|name| self.state.users.get(&name));
+        let both = user.zip(self.history.last_report(kind));
+        both.is_some_and(|(user, imported)| user.created >= imported)
+    }
+
+    /// The administrator who becomes the owner of a room or node whose owners were all skipped.
+    pub(super) fn fallback_owner(&self) -> Option<BareJid> {
+        let admins = || self.state.properties.admins(self.service.domain());
+        let present = admins().find(|admin| self.why_skip_jid(admin).is_none());
+        present.or_else(|| admins().next())
+    }
+
+    /// Removes and reports the lines whose user or group is missing or whose name has been
+    /// reassigned.
+    pub(super) fn skip_without_holder(&self, lines: &mut Vec<Line>) -> Fates {
+        let mut fates = Vec::new();
+        lines.retain(|line| {
+            let found = self.why_skip_line(line);
+            fates.extend(found.map(|(name, why)| skipped(name.to_owned(), why)));
+            found.is_none()
+        });
+        fates
+    }
+
+    fn why_skip_line<'l>(&self, line: &'l Line) -> Option<(&'l str, &'static str)> {
+        let name: &str = match line {
+            Line::User(account) => &account.username,
+            Line::Vcard(document) | Line::Private(document) => &document.username,
+            Line::Blocks(blocks) => &blocks.username,
+            Line::Node(node) => node.username.as_deref()?,
+            Line::Seen(seen) => &seen.username,
+            Line::Roster(roster) => &roster.username,
+            Line::AccountExtras(extras) => &extras.username,
+            Line::Group(group) => &group.name,
+            Line::GroupSharing(group) => &group.name,
+            _ => return None,
+        };
+        let why = match line {
+            Line::Group(_) | Line::GroupSharing(_) => self.why_skip_group(name)?,
+            _ => self.why_skip_user(&Localpart::parse(name).ok()?)?,
+        };
+        let creates_holder = matches!(line, Line::User(_) | Line::Group(_));
+        (why == REASSIGNED || !creates_holder).then_some((name, why))
+    }
+}

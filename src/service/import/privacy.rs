@@ -1,0 +1,75 @@
+//! Imports privacy lists and blocklists. An import never unblocks an address.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Jid;
+use hearth_state::Command;
+use hearth_state::blocks::{self, Lists};
+use hearth_xml::Element;
+
+use super::line::Blocks;
+use super::{Fate, Fates, Plan, Run, ServiceError, check};
+use crate::Invalid;
+use crate::privacy::{has_privacy_lists, xml};
+
+const NEEDS_FORMAT: &str = "only the blocked addresses were imported, because privacy lists need \
+    store format 3; upgrade all nodes, then import again with --replace";
+
+impl Run<'_> {
+    pub(super) async fn blocks(
+        &mut self,
+        lines: impl Iterator<Item = Blocks>,
+    ) -> Result<Fates, ServiceError> {
+        let plan = |line: Blocks| {
+            let refused = |why: Invalid| Fate::Refused(why.to_string());
+            let plan = self.plan_lists(&line);
+            plan.unwrap_or_else(|why| (line.username, refused(why), Vec::new()))
+        };
+        self.carry_out(lines.map(plan).collect()).await
+    }
+
+    fn plan_lists(&self, line: &Blocks) -> Result<Plan, Invalid> {
+        let username = check::username(&line.username)?;
+        let new = parse(line)?;
+        let old: Arc<Lists> = self
+            .state
+            .blocks
+            .lists(&username)
+            .cloned()
+            .unwrap_or_default();
+        let is_whole = line.lists.is_some() && has_privacy_lists(&self.state);
+        let is_same = match is_whole && !new.only_block() {
+            true => old.merged(&new) == *old,
+            false => new.blocked().is_subset(&old.blocked()),
+        };
+        let fate = self.fate((is_same || !old.is_empty()).then_some(is_same));
+        let (name, is_written) = (
+            username.to_string(),
+            matches!(fate, Fate::New | Fate::Replaced),
+        );
+        let fate = match is_whole || new.only_block() {
+            true => fate,
+            false => Fate::Refused(NEEDS_FORMAT.into()),
+        };
+        let command = match is_whole {
+            true => blocks::Command::Import((username, new)),
+            false => {
+                let jids = new.blocked().into_iter().cloned().collect();
+                blocks::Command::Block { username, jids }
+            }
+        };
+        let commands = is_written.then_some(Command::Blocks(command));
+        Ok((name, fate, Vec::from_iter(commands)))
+    }
+}
+
+fn parse(line: &Blocks) -> Result<Lists, Invalid> {
+    let Some(text) = &line.lists else {
+        let jid = |text: &String| Jid::parse(text).map_err(|_| Invalid::Jid(text.clone()));
+        let jids: Vec<Jid> = line.jids.iter().map(jid).collect::<Result<_, _>>()?;
+        return Ok(Lists::blocking(&jids));
+    };
+    let query = Element::stored(text)
+        .map_err(|_| Invalid::Import("the privacy lists are not well-formed XML".into()))?;
+    xml::parse_all_lists(&query).map_err(|error| Invalid::Import(error.to_string()))
+}

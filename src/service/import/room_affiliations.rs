@@ -1,0 +1,150 @@
+//! Room affiliations of users and groups that do not exist yet, such as those outside the LDAP filter.
+//!
+//! The room is imported without them and the report names them. A later run adds them.
+
+use hearth_state::Command;
+use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::rooms::{
+    AffiliationEntry, Command as Rooms, Definition, Grant, Registration, Room, UserOrGroup,
+};
+
+use super::holders::skipped;
+use super::{Fate, Fates, Plan, Run};
+
+/// The report key for affiliations. It counts only those that are skipped or changed later.
+pub const AFFILIATIONS: &str = "room affiliations";
+
+impl Run<'_> {
+    /// Removes the affiliations and nicknames that have no holder, and reports each affiliation.
+    pub(super) fn skip_affiliations(&self, room: &mut Definition) -> Fates {
+        let mut fates = Vec::new();
+        let address = room.address.jid();
+        room.affiliations.retain(|one| {
+            let (name, why) = match &one.name {
+                UserOrGroup::Jid(jid) => (jid.to_string(), self.why_skip_jid(&jid.bare)),
+                UserOrGroup::Group(name) | UserOrGroup::Either(name, _) => {
+                    (name.clone(), self.why_skip_group(name))
+                }
+            };
+            let rank = one.affiliation.as_str();
+            fates.extend(why.map(|why| skipped(format!("{name} as {rank} of {address}"), why)));
+            why.is_none()
+        });
+        if let Some(past) = &mut room.past {
+            past.nicks
+                .retain(|(user, _)| self.why_skip_jid(user).is_none());
+        }
+        if !room.affiliations.iter().any(is_owner) {
+            let owners = self.substitute_owners(room);
+            room.affiliations.extend(owners);
+        }
+        fates
+    }
+
+    pub(super) fn stored_room(&self, room: &Definition) -> Option<&Room> {
+        let address = &room.address;
+        let stored = self.state.rooms.get(&address.service, &address.room)?;
+        Some(&**stored)
+    }
+
+    /// A room whose owners were all skipped keeps those it has. A new one gets an administrator.
+    fn substitute_owners(&self, room: &Definition) -> Vec<AffiliationEntry> {
+        let stored = self.stored_room(room).into_iter();
+        let stored = stored.flat_map(|old| old.affiliations.list(Affiliation::Owner));
+        let mut owners: Vec<Affiliate> = stored.cloned().collect();
+        if owners.is_empty() {
+            owners.extend(self.fallback_owner().map(Affiliate::User));
+        }
+        let entry = |owner| AffiliationEntry {
+            affiliation: Affiliation::Owner,
+            name: match owner {
+                Affiliate::User(user) => UserOrGroup::Jid(user.into()),
+                Affiliate::Group(name) => UserOrGroup::Group(name),
+            },
+            once: false,
+        };
+        owners.into_iter().map(entry).collect()
+    }
+
+    /// The plans that give a previously imported room the affiliations that were skipped, to be applied
+    /// in order. An unrelated room of the same name gets none.
+    pub(super) fn complete_room(&self, name: &str, old: &Room, new: &Definition) -> Vec<Plan> {
+        let is_imported = match new.created {
+            Some(created) => created == old.created,
+            None => *old.settings == new.settings,
+        };
+        let is_absent = |one: &&AffiliationEntry| match &one.name {
+            UserOrGroup::Group(name) => {
+                let group = Affiliate::Group(name.clone());
+                old.affiliations.of(&group).is_none()
+            }
+            UserOrGroup::Jid(jid) => {
+                let user = Affiliate::User(jid.bare.clone());
+                old.affiliations.of(&user).is_none()
+                    && self.is_newer_than_import(&jid.bare, "rooms")
+            }
+            UserOrGroup::Either(..) => false,
+        };
+        let absent: Vec<_> = new.affiliations.iter().filter(is_absent).collect();
+        if !is_imported || absent.is_empty() {
+            return Vec::new();
+        }
+        let grant = |one: &AffiliationEntry| {
+            Command::Rooms(Rooms::Grant(Grant {
+                address: new.address.clone(),
+                affiliation: one.affiliation,
+                names: vec![one.name.clone()],
+                replace: false,
+                invite: false,
+            }))
+        };
+        let mut plans = Vec::new();
+        for one in absent.iter().copied() {
+            let mut commands = vec![grant(one)];
+            commands.extend(reserve_nickname(old, new, one));
+            plans.push((name.to_owned(), Fate::New, commands));
+        }
+        let mut owners = new.affiliations.iter().filter(|one| is_owner(one));
+        // The real owners have arrived, so the fallback owner gets the affiliation from the dump. The
+        // import may have replaced `admin` as administrator after making it the owner.
+        if owners.all(|one| absent.contains(&one))
+            && let [Affiliate::User(owner)] = old.affiliations.list(Affiliation::Owner).as_slice()
+            && (owner.node() == Some("admin") || self.state.properties.is_admin(owner))
+        {
+            let fallback = UserOrGroup::Jid(owner.clone().into());
+            let listed = new.affiliations.iter().rfind(|one| one.name == fallback);
+            let revoke = Command::Rooms(Rooms::Revoke {
+                address: new.address.clone(),
+                affiliation: Affiliation::Owner,
+                name: fallback,
+            });
+            let command = listed.map_or(revoke, grant);
+            plans.push((name.to_owned(), Fate::Replaced, vec![command]));
+        }
+        plans
+    }
+}
+
+/// Reserves the nickname of a user who is added later, if the room allows it and the nickname is free.
+fn reserve_nickname(old: &Room, new: &Definition, one: &AffiliationEntry) -> Option<Command> {
+    let UserOrGroup::Jid(jid) = &one.name else {
+        return None;
+    };
+    let nicks = &new.past.as_ref()?.nicks;
+    let (user, nick) = nicks.iter().find(|(user, _)| *user == jid.bare)?;
+    let is_possible = old.settings.registration_enabled
+        && one.affiliation != Affiliation::Outcast
+        && old.affiliations.holder(nick).is_none();
+    is_possible.then(|| {
+        Command::Rooms(Rooms::Register(Registration {
+            address: new.address.clone(),
+            user: user.clone(),
+            nick: Some(nick.clone()),
+            question: "".into(),
+        }))
+    })
+}
+
+fn is_owner(entry: &AffiliationEntry) -> bool {
+    entry.affiliation == Affiliation::Owner
+}

@@ -1,0 +1,82 @@
+//! The leader's job runner. It only proposes when each job advances, so a new leader can take over
+//! at any time.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_state::Command;
+use hearth_state::jobs::{Command as Change, Job, Phase};
+
+use super::pacing::Pacer;
+use crate::{Service, ServiceError};
+
+/// How often the leader checks for jobs while idle.
+const ROUND: Duration = Duration::from_millis(200);
+/// How long the results of a finished job are kept.
+const KEPT: Duration = Duration::from_secs(7 * 24 * 3600);
+/// An incomplete upload is discarded after this long without new lines.
+const SILENCE: Duration = Duration::from_secs(300);
+
+pub fn start_runner(service: &Arc<Service>) {
+    let task = JobRunner {
+        service: Arc::clone(service),
+        pacers: HashMap::new(),
+    };
+    let worker = Worker::leader_only("jobs").every(ROUND);
+    service.workers().spawn(worker, task);
+}
+
+struct JobRunner {
+    service: Arc<Service>,
+    pacers: HashMap<u64, Pacer>,
+}
+
+impl Task for JobRunner {
+    async fn run(&mut self) -> RunResult {
+        Ok(match self.service.go_on(&mut self.pacers).await? {
+            true => Next::Continue,
+            false => Next::Idle,
+        })
+    }
+}
+
+impl Service {
+    /// Executes the next chunk of each job that is within its rate limit, and removes expired jobs.
+    /// Returns whether there was any work.
+    async fn go_on(&self, pacers: &mut HashMap<u64, Pacer>) -> Result<bool, ServiceError> {
+        let (now, state) = (Timestamp::now(), self.local());
+        pacers.retain(|number, _| state.jobs.get(*number).is_some_and(|job| !job.is_over()));
+        let mut changes = Vec::new();
+        for (number, job) in state.jobs.iter() {
+            if job.phase == Phase::Runs {
+                let wait = pacers
+                    .entry(number)
+                    .or_default()
+                    .charge(self, &state, number)
+                    .await;
+                changes.extend(wait.is_none().then_some(Change::GoOn(number)));
+            } else if is_forgotten(job, now) {
+                changes.push(Change::Forget(number));
+            }
+        }
+        drop(state);
+        let is_any = !changes.is_empty();
+        for change in changes {
+            // The next line may reuse the name of an account that the last one has deleted.
+            self.finish_cleanups().await?;
+            self.act_repeatedly(Command::Jobs(change)).await?;
+        }
+        Ok(is_any)
+    }
+}
+
+fn is_forgotten(job: &Job, now: Timestamp) -> bool {
+    let kept = match job.is_over() {
+        true => KEPT,
+        false => SILENCE,
+    };
+    job.changed < now.earlier(kept)
+}

@@ -1,0 +1,41 @@
+//! Jobs: batches of requests that are submitted together and executed in the background by the
+//! leader.
+
+mod leader;
+mod pacing;
+mod retry;
+mod simulation;
+mod submission;
+
+use hearth_state::Command;
+use hearth_state::jobs::{Command as Change, Job};
+pub use leader::start_runner;
+pub use retry::UploadDigest;
+pub use simulation::Simulation;
+pub use submission::Intake;
+
+use super::{AuditText, Caller, Service, ServiceError};
+
+/// Whether the caller may see a job. Full administrators see all jobs, other callers only their
+/// own.
+pub fn is_seen(job: &Job, caller: &Caller) -> bool {
+    let sees_all = caller.api_key.is_none() && caller.assistant.is_none();
+    sees_all || job.by == caller.name
+}
+
+impl Service {
+    /// Stops a job, leaving its remaining lines unexecuted. A finished job is removed instead.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::JobNotFound`], or the cluster is unavailable.
+    pub async fn stop_job(&self, caller: &Caller, job: u64) -> Result<(), ServiceError> {
+        let state = self.read_for(caller).await?;
+        let is_over = state.jobs.get(job).is_some_and(|job| job.is_over());
+        let (text, change) = match is_over {
+            true => (format!("removed job {job}"), Change::Forget(job)),
+            false => (format!("stopped job {job}"), Change::Stop(job)),
+        };
+        self.act(caller, AuditText::new(text), Command::Jobs(change))
+            .await
+    }
+}

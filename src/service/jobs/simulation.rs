@@ -1,0 +1,73 @@
+//! Runs the lines of a job on a copy of the state while they are uploaded.
+//!
+//! The log executes a line later, when the request's handler is no longer there to word a refusal.
+//! The simulation finds the lines that will be refused, and the state that each line will see.
+
+use hearth_base::clock::Timestamp;
+use hearth_state::jobs::{Line, Request};
+use hearth_state::{Proposal, Refusal, encoding};
+
+use crate::{Caller, Service, ServiceError};
+
+pub struct Simulation<'s> {
+    service: &'s Service,
+    /// A dry-run caller. Its copy of the state contains the effects of all lines so far.
+    caller: Caller,
+}
+
+impl<'s> Simulation<'s> {
+    /// Starts after the lines that an interrupted upload of the job has already stored.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn start(
+        service: &'s Service,
+        caller: &Caller,
+        job: u64,
+    ) -> Result<Self, ServiceError> {
+        let state = service.read_for(caller).await?;
+        let caller = Caller {
+            key: None,
+            condition: None,
+            ..caller.clone()
+        };
+        let caller = caller.trying(&state);
+        let simulation = Self { service, caller };
+        for piece in state.jobs.waiting(job) {
+            let lines: Vec<Line> = encoding::decode(&piece.lines).unwrap_or_default();
+            for requests in lines.iter().filter_map(|line| line.requests.as_ref().ok()) {
+                simulation.apply(requests).await;
+            }
+        }
+        Ok(simulation)
+    }
+
+    /// A dry-run caller with its own copy of the simulated state.
+    pub fn fork(&self) -> Caller {
+        let state = self.service.local_for(&self.caller);
+        self.caller.clone().trying(&state)
+    }
+
+    /// Applies the requests of one line, up to the first refusal, which it returns.
+    pub async fn apply(&self, requests: &[Request]) -> Option<Refusal> {
+        // Nothing below waits, and a long upload must not monopolize its thread.
+        tokio::task::coop::consume_budget().await;
+        for request in requests.iter().cloned() {
+            let proposal = Proposal {
+                id: None,
+                fingerprint: None,
+                at: Timestamp::now(),
+                domain: self.service.domain().clone(),
+                audit: None,
+                command: request.command,
+                precondition: request.precondition,
+                authority: self.caller.authority.clone(),
+                quotas: Default::default(),
+            };
+            if let Ok(Err(refusal)) = self.service.write(&self.caller, proposal).await {
+                return Some(refusal);
+            }
+        }
+        None
+    }
+}

@@ -1,0 +1,272 @@
+//! Receives the lines of a job, and starts it once all of them are in the Raft log.
+
+use std::time::Duration;
+
+use hearth_state::encoding::{self, DecodeError};
+use hearth_state::jobs::{
+    Addition, Beginning, Command as Change, ExpectedError, ExpectedErrors, Line, Phase, Piece,
+};
+use hearth_state::{Command, Refusal, Reply};
+
+use super::pacing::{Pacer, piece_lines};
+use super::retry::{Step, UploadDigest, recall, was_discarded};
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// The maximum number of lines in a chunk, and their approximate maximum size in bytes. One log
+/// entry executes one chunk.
+const TOGETHER: usize = 64;
+const TOGETHER_BYTES: usize = 256 << 10;
+/// The number of buffered bytes at which chunks are written to the log.
+const SENT: usize = 1 << 20;
+/// The maximum number of chunks that one log entry adds.
+const PIECES_SENT: usize = 1024;
+/// How many uploads one `Idempotency-Key` can begin.
+const ATTEMPTS_MAX: usize = 100;
+
+/// A job that is being uploaded.
+pub struct Intake<'s> {
+    service: &'s Service,
+    caller: &'s Caller,
+    job: u64,
+    /// The number of lines written to the log.
+    sent: u64,
+    /// The number of leading lines that an earlier attempt stored. A client that lost its
+    /// connection submits them again.
+    known: u64,
+    lines: Vec<Line>,
+    size: usize,
+    pieces: Vec<Piece>,
+    /// By line number, for the lines that have not been sent yet.
+    expected: Vec<(u64, ExpectedError)>,
+    pacer: Pacer,
+    digest: UploadDigest,
+    is_started: bool,
+}
+
+impl<'s> Intake<'s> {
+    /// Creates a job, or resumes the one with the same idempotency key.
+    ///
+    /// # Errors
+    /// Too many jobs are in progress, or the cluster is unavailable.
+    pub async fn begin(
+        service: &'s Service,
+        caller: &'s Caller,
+        stops_at_failure: bool,
+    ) -> Result<Self, ServiceError> {
+        let begin = Command::Jobs(Change::Begin(Beginning {
+            by: caller.name.clone(),
+            authority: caller.authority.clone(),
+            stops_at_failure,
+        }));
+        let mut attempt = 0;
+        let (job, state) = loop {
+            let caller_now = match attempt {
+                0 => caller.clone(),
+                _ => caller.nth(attempt),
+            };
+            let text = AuditText::new("handed in a job");
+            let job = match service
+                .act_for_reply(&caller_now, text, begin.clone())
+                .await?
+            {
+                Reply::Number(job) => job,
+                other => {
+                    let why = format!("unexpected reply: {other:?}");
+                    return Err(ServiceError::Internal(why));
+                }
+            };
+            let state = service.read_for(caller).await?;
+            attempt += 1;
+            if attempt == ATTEMPTS_MAX || !was_discarded(&state, caller, job) {
+                break (job, state);
+            }
+        };
+        let begun = state.jobs.get(job);
+        let known = begun.map_or(0, |job| job.total);
+        let intake = Self {
+            service,
+            caller,
+            job,
+            sent: known,
+            known,
+            lines: Vec::new(),
+            size: 0,
+            pieces: Vec::new(),
+            expected: Vec::new(),
+            pacer: Pacer::default(),
+            digest: UploadDigest::default(),
+            is_started: begun.is_none_or(|job| job.phase != Phase::Arrives),
+        };
+        if caller.key.is_some() && !intake.is_started && known == 0 {
+            let nothing = Addition {
+                job,
+                before: 0,
+                pieces: Vec::new(),
+            };
+            intake.commit(Step::Opened, Change::Add(nothing)).await?;
+        }
+        Ok(intake)
+    }
+
+    async fn commit(&self, step: Step, change: Change) -> Result<(), ServiceError> {
+        let key = step.key(self.caller, self.job, self.digest);
+        let committed = self
+            .service
+            .act_unnoted_once(self.caller, key, Command::Jobs(change));
+        committed.await.map(drop)
+    }
+
+    /// Sets the digest of the upload up to and including the line that is added next.
+    pub fn set_digest(&mut self, digest: UploadDigest) {
+        self.digest = digest;
+    }
+
+    /// Checks that a retry repeats what the job has. `digest` covers the known lines, or the whole
+    /// upload if the job has started.
+    ///
+    /// # Errors
+    /// [`Refusal::RequestMismatch`]
+    pub fn verify_retry(&mut self, digest: UploadDigest) -> Result<(), ServiceError> {
+        self.digest = digest;
+        let step = match (self.is_started, self.known) {
+            (true, _) => Step::Started,
+            (false, 0) => return Ok(()),
+            (false, known) => Step::Added(known),
+        };
+        let state = self.service.local_for(self.caller);
+        match recall(&state, step.key(self.caller, self.job, digest)) {
+            Some(Err(refusal @ Refusal::RequestMismatch)) => Err(refusal.into()),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn job(&self) -> u64 {
+        self.job
+    }
+
+    /// Whether an earlier attempt uploaded the whole job.
+    pub fn is_started(&self) -> bool {
+        self.is_started
+    }
+
+    /// The number of leading lines that are already stored.
+    pub fn known(&self) -> u64 {
+        self.known
+    }
+
+    /// Adds the next line. `size` is its approximate size in bytes.
+    ///
+    /// # Errors
+    /// The job is too large, or the cluster is unavailable.
+    pub async fn add(&mut self, line: Line, size: usize) -> Result<(), ServiceError> {
+        self.lines.push(line);
+        self.size += size;
+        if self.lines.len() >= piece_lines(self.caller, TOGETHER) || self.size >= TOGETHER_BYTES {
+            self.close_piece()?;
+        }
+        if self.expected.len() >= TOGETHER {
+            self.send_expected().await?;
+        }
+        let waiting: usize = self.pieces.iter().map(|piece| piece.lines.len()).sum();
+        match waiting >= SENT || self.pieces.len() >= PIECES_SENT {
+            true => self.send().await,
+            false => Ok(()),
+        }
+    }
+
+    /// Records the error to report if the state refuses this line for the expected reason.
+    pub fn expect_error(&mut self, line: u64, expected: ExpectedError) {
+        self.expected.push((line, expected));
+    }
+
+    async fn send_expected(&mut self) -> Result<(), ServiceError> {
+        let (job, errors) = (self.job, std::mem::take(&mut self.expected));
+        let state = self.service.local_for(self.caller);
+        if errors.is_empty() || state.nodes.format() < 3 || !state.jobs.takes_expected(job) {
+            return Ok(());
+        }
+        let expect = Command::Jobs(Change::Expect(ExpectedErrors { job, errors }));
+        self.service
+            .act_unnoted(self.caller, expect)
+            .await
+            .map(drop)
+    }
+
+    fn close_piece(&mut self) -> Result<(), ServiceError> {
+        let lines = std::mem::take(&mut self.lines);
+        self.size = 0;
+        if lines.is_empty() {
+            return Ok(());
+        }
+        let format = self.service.local().nodes.format();
+        let encoded = encoding::encode(format, &lines).map_err(|error| match error {
+            DecodeError::Needs(_) => ServiceError::NotNow(error.to_string()),
+            error => ServiceError::internal(error),
+        })?;
+        self.pieces.push(Piece {
+            count: lines.len() as u64,
+            lines: encoded.into(),
+        });
+        Ok(())
+    }
+
+    async fn send(&mut self) -> Result<(), ServiceError> {
+        self.send_expected().await?;
+        let pieces = std::mem::take(&mut self.pieces);
+        let count: u64 = pieces.iter().map(|piece| piece.count).sum();
+        let add = Change::Add(Addition {
+            job: self.job,
+            before: self.sent,
+            pieces,
+        });
+        self.commit(Step::Added(self.sent + count), add).await?;
+        self.sent += count;
+        Ok(())
+    }
+
+    /// Writes the remaining lines and starts the job.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn finish(&mut self) -> Result<(), ServiceError> {
+        self.close_piece()?;
+        self.send().await?;
+        self.commit(Step::Started, Change::Start(self.job)).await
+    }
+
+    /// Advances a dry run, which the leader does not know of. Returns how long to wait before the next
+    /// call, or `None` when the job is over.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn run_next_piece(&mut self) -> Result<Option<Duration>, ServiceError> {
+        let state = self.service.read_for(self.caller).await?;
+        if state
+            .jobs
+            .get(self.job)
+            .is_none_or(|job| job.phase != Phase::Runs)
+        {
+            return Ok(None);
+        }
+        if let Some(wait) = self.pacer.charge(self.service, &state, self.job).await {
+            return Ok(Some(wait));
+        }
+        let go_on = Command::Jobs(Change::GoOn(self.job));
+        self.service.act_unnoted(self.caller, go_on).await?;
+        Ok(Some(Duration::ZERO))
+    }
+
+    /// Aborts the upload. None of the job's lines is executed.
+    pub async fn give_up(self) {
+        let Ok(state) = self.service.read_for(self.caller).await else {
+            return;
+        };
+        // A retry may have continued the job meanwhile.
+        let job = state.jobs.get(self.job);
+        if job.is_none_or(|job| job.phase != Phase::Arrives || job.total != self.sent) {
+            return;
+        }
+        let forget = Command::Jobs(Change::Forget(self.job));
+        let _ = self.service.act_unnoted(self.caller, forget).await; // on failure, the leader removes it later
+    }
+}

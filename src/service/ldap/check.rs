@@ -1,0 +1,405 @@
+//! Tests the directory settings step by step, and explains what is wrong and how to fix it.
+
+use std::io::ErrorKind;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::Secret;
+use hearth_ldap::{Connection, LdapError, Security, Server};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::bind::{Verdict, bind};
+use super::logins::find;
+use super::settings::{Settings, without_meaning};
+use super::warnings::Warnings;
+use super::{named, user_entry};
+use crate::{Caller, Service, ServiceError};
+
+/// How many users and groups are listed as examples. All are read, because a server's size limit
+/// shows only at the end.
+const NAMED_MAX: usize = 3;
+const VIA: &str = "directory check";
+
+/// The result of testing the directory settings.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Check {
+    /// The steps in order, up to the first that failed.
+    pub steps: Vec<Step>,
+}
+
+/// One step of the directory check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "DirectoryCheckStep")]
+pub struct Step {
+    /// What was tested.
+    pub step: &'static str,
+    /// Whether the step succeeded.
+    pub good: bool,
+    /// What was found, or what is wrong and what to change.
+    pub says: String,
+}
+
+impl Check {
+    pub fn is_good(&self) -> bool {
+        self.steps.iter().all(|step| step.good)
+    }
+
+    fn good(&mut self, step: &'static str, says: String) {
+        let good = true;
+        self.steps.push(Step { step, good, says });
+    }
+
+    fn bad(&mut self, step: &'static str, says: String) {
+        let good = false;
+        self.steps.push(Step { step, good, says });
+    }
+}
+
+impl Service {
+    /// Tests everything that the directory is needed for, ending with an optional login.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn check_directory(
+        &self,
+        caller: &Caller,
+        login: Option<(String, Secret)>,
+    ) -> Result<Check, ServiceError> {
+        let mut check = Check::default();
+        let state = self.read().await?;
+        let settings = match Settings::read(&state) {
+            Ok(Some(settings)) => settings,
+            Ok(None) => {
+                check.bad("settings", super::unset().to_string());
+                return Ok(check);
+            }
+            Err(trouble) => {
+                check.bad("settings", trouble.to_string());
+                return Ok(check);
+            }
+        };
+        let idle: Vec<String> = without_meaning(&state).collect();
+        check.good(
+            "settings",
+            match idle.is_empty() {
+                true => format!("people are below {}", settings.bases.join(" and ")),
+                false => idle.join("; "),
+            },
+        );
+        if let Some(mut connection) = self.check_servers(&settings, &mut check).await {
+            let is_found = check_people(&settings, &mut connection, &mut check).await
+                && check_groups(&settings, &mut connection, &mut check).await;
+            if let Some((name, password)) = login.filter(|_| is_found) {
+                self.check_login(
+                    caller,
+                    &settings,
+                    &mut connection,
+                    (&name, &password),
+                    &mut check,
+                )
+                .await;
+            }
+        }
+        Ok(check)
+    }
+
+    /// Tests every server, since any of them may be needed for failover. Returns a connection to
+    /// the first.
+    async fn check_servers(&self, settings: &Settings, check: &mut Check) -> Option<Connection> {
+        let trust = match self.trust() {
+            Ok(trust) => trust,
+            Err(trouble) => {
+                check.bad("certificate", trouble.to_string());
+                return None;
+            }
+        };
+        let mut first = None;
+        for server in &settings.servers {
+            let name = named(server);
+            let mut connection = match Connection::open(server, &trust).await {
+                Ok(connection) => connection,
+                Err(why) => {
+                    let step = match why {
+                        LdapError::Certificate(_) | LdapError::Tls(_) => "certificate",
+                        _ => "connection",
+                    };
+                    check.bad(step, format!("{name}: {why}. {}", advice(&why, server)));
+                    continue;
+                }
+            };
+            let how = match server.security {
+                Security::Plain => "without TLS, on this machine",
+                Security::Tls | Security::StartTls => "with TLS, and its certificate is good",
+            };
+            check.good("connection", format!("{name} answers {how}"));
+            let bound = match &settings.reader {
+                Some((dn, password)) => connection
+                    .bind(dn, password.expose())
+                    .await
+                    .map(|()| dn.as_str()),
+                None => Ok("an anonymous bind: ldap.adminDN is not set"),
+            };
+            match bound {
+                Ok(who) => {
+                    check.good("reader", format!("{name} lets in {who}"));
+                    first.get_or_insert(connection);
+                }
+                Err(why) => {
+                    let advice = "Set ldap.adminDN to the full DN of an entry that may read users and groups, and ldap.adminPassword to its password";
+                    check.bad("reader", format!("{name}: {why}. {advice}"));
+                }
+            }
+        }
+        first.filter(|_| check.is_good())
+    }
+
+    async fn check_login(
+        &self,
+        caller: &Caller,
+        settings: &Settings,
+        connection: &mut Connection,
+        (name, password): (&str, &Secret),
+        check: &mut Check,
+    ) {
+        const STEP: &str = "login";
+        if let Some(seconds) = self.login_wait(caller.address, Some(name)) {
+            return check.bad(
+                STEP,
+                format!("too many logins have failed; wait {seconds} seconds"),
+            );
+        }
+        let found = match Localpart::parse(name) {
+            Ok(name) => find(connection, settings, &name).await,
+            Err(_) => Ok(None),
+        };
+        let found = match found {
+            Ok(Some(found)) => found,
+            Ok(None) => {
+                let filter = settings.everybody();
+                let says = format!(
+                    "no entry has the username {name}, or several have. It is looked up in {}, among the entries that match {filter}",
+                    settings.username
+                );
+                return check.bad(STEP, says);
+            }
+            Err(why) => return check.bad(STEP, why.to_string()),
+        };
+        let dn = &found.person.entry.dn;
+        let state = self.local();
+        let account = state.users.get(&found.person.username);
+        let account = account.and_then(|user| user.entry.as_ref());
+        if account.is_some_and(|account| account.is_other_than(&found.person.entry)) {
+            let says = format!(
+                "{dn} is a different person than the owner of the account {name}, and cannot log in until that account is deleted"
+            );
+            return check.bad(STEP, says);
+        }
+        match bind(connection, dn, password).await {
+            Ok(None) if found.person.entry.disabled => {
+                check.bad(
+                    STEP,
+                    format!("the password of {dn} is right, but the account is disabled there"),
+                );
+            }
+            Ok(None) => check.good(STEP, format!("{name} can log in, as {dn}")),
+            Ok(Some(denial)) => {
+                if denial.verdict == Verdict::Rejected {
+                    self.login_failed(caller.address, Some(name), VIA).await;
+                }
+                check.bad(
+                    STEP,
+                    format!("the directory refuses the login of {dn}: {}", denial.reason),
+                );
+            }
+            Err(trouble) => check.bad(STEP, trouble.to_string()),
+        }
+    }
+}
+
+async fn check_people(settings: &Settings, connection: &mut Connection, check: &mut Check) -> bool {
+    const STEP: &str = "people";
+    let filter = settings.everybody();
+    let (mut names, mut count) = (Vec::new(), 0_usize);
+    let (mut unusable, mut first_reason) = (0_usize, None);
+    let (mut has_names, mut has_mail) = (false, false);
+    let mut warnings = Warnings::default();
+    let (mut undetectable, mut first_undetectable) = (0_usize, None);
+    for base in &settings.bases {
+        let looked = async {
+            let mut results = connection
+                .search(settings.search_people(base, &filter))
+                .await?;
+            while let Some(entry) = results.next().await? {
+                count += 1;
+                match user_entry::read(settings, &entry, Timestamp::now()) {
+                    Ok(found) => {
+                        warnings.add_user(&found);
+                        if !found.person.entry.shows_password_changes() {
+                            undetectable += 1;
+                            first_undetectable.get_or_insert_with(|| found.person.username.clone());
+                        }
+                        has_names |= found.person.name.is_some();
+                        has_mail |= found.person.email.is_some();
+                        if names.len() < NAMED_MAX {
+                            names.push(found.person.username.to_string());
+                        }
+                    }
+                    Err(why) => {
+                        unusable += 1;
+                        first_reason.get_or_insert(why);
+                    }
+                }
+            }
+            warnings.add_referrals(results.references);
+            Ok::<(), LdapError>(())
+        };
+        if let Err(why) = looked.await {
+            check.bad(
+                STEP,
+                format!("below {base}: {why}. {}", search_advice(&why)),
+            );
+            return false;
+        }
+    }
+    if names.is_empty() {
+        let says = format!(
+            "no user matches {filter} below {}. Check ldap.baseDN, ldap.usernameField (Active Directory has sAMAccountName, others uid) and ldap.searchFilter, and whether ldap.adminDN may read people",
+            settings.bases.join(" or ")
+        );
+        check.bad(STEP, says);
+        return false;
+    }
+    let mut says = format!("{count} found, such as {}", names.join(", "));
+    if let Some(first) = first_reason {
+        says.push_str(&format!("; {unusable} can have no account: {first}"));
+    }
+    for warning in warnings.messages(settings) {
+        says.push_str("; ");
+        says.push_str(&warning);
+    }
+    if let Some(first) = first_undetectable {
+        says.push_str(&format!(
+            "; {undetectable} of {count} entries, such as {first}, have no pwdChangedTime, pwdLastSet or salted hash in userPassword that can be read, so a password change revokes their sessions and tokens only at the first login with the new password, and using a token does not extend it: enable the ppolicy overlay"
+        ));
+    }
+    let has_domains = names.iter().any(|name| name.contains("\\40"));
+    let has_spaces = names.iter().all(|name| name.contains("\\20"));
+    for (is_odd, hint) in [
+        (
+            has_spaces,
+            "; \\20 is a space in their usernames: check ldap.usernameField (Active Directory has sAMAccountName, others uid)",
+        ),
+        (
+            has_domains,
+            "; \\40 is the @ in their names: set ldap.usernameSuffix, such as to @example.org, and they log in without it",
+        ),
+        (
+            !has_names,
+            "; no user has a full name: check ldap.nameField",
+        ),
+        (
+            !has_mail,
+            "; no user has an email address: check ldap.emailField",
+        ),
+    ] {
+        says.push_str(if is_odd { hint } else { "" });
+    }
+    check.good(STEP, says);
+    true
+}
+
+async fn check_groups(settings: &Settings, connection: &mut Connection, check: &mut Check) -> bool {
+    const STEP: &str = "groups";
+    let Some(groups) = &settings.groups else {
+        check.good(
+            STEP,
+            "groups are not synced, since ldap.groupNameField is empty".into(),
+        );
+        return true;
+    };
+    let (mut names, mut count, mut members) = (Vec::new(), 0, 0);
+    let mut has_entries = false;
+    for base in &settings.bases {
+        let looked = async {
+            let mut results = connection
+                .search(settings.search_groups(base, groups))
+                .await?;
+            while let Some(entry) = results.next().await? {
+                count += 1;
+                let member = groups.member.to_ascii_lowercase();
+                let attributes = entry.attributes.iter();
+                let of_group = attributes.filter(|(name, _)| name.starts_with(&member));
+                for value in of_group.flat_map(|(_, values)| values) {
+                    members += 1;
+                    has_entries |= value.contains(&b'=');
+                }
+                let name = entry.text(&groups.name).filter(|_| names.len() < NAMED_MAX);
+                names.extend(name.map(str::to_owned));
+            }
+            Ok::<(), LdapError>(())
+        };
+        if let Err(why) = looked.await {
+            check.bad(
+                STEP,
+                format!("below {base}: {why}. {}", search_advice(&why)),
+            );
+            return false;
+        }
+    }
+    let says = match (count, members) {
+        (0, _) => format!(
+            "none match {}. If there are some, check ldap.groupSearchFilter and ldap.groupMemberField",
+            groups.filter
+        ),
+        (_, 0) => format!(
+            "{count} found, such as {}, but they have no members: check ldap.groupMemberField (member, uniqueMember or memberUid)",
+            names.join(", ")
+        ),
+        _ if has_entries == groups.has_names => format!(
+            "{count} found, such as {}, but their members cannot be resolved: set ldap.posixMode to {}",
+            names.join(", "),
+            !has_entries
+        ),
+        _ => format!("{count} found, such as {}", names.join(", ")),
+    };
+    check.good(STEP, says);
+    true
+}
+
+/// What to change if a server cannot be reached.
+fn advice(why: &LdapError, server: &Server) -> String {
+    const OTHER_KIND: &str = "Mostly the port is that of the other kind: set ldap.startTlsEnabled to true and ldap.sslEnabled to false for port 389, and the other way round for port 636";
+    match why {
+        LdapError::Connection(why) if why.kind() == ErrorKind::UnexpectedEof => OTHER_KIND.into(),
+        LdapError::Connection(_) | LdapError::Silent => "Check ldap.host and ldap.port, and any firewall in between: TLS usually uses port 636, StartTLS port 389".into(),
+        LdapError::Certificate(why) if why.contains("another name") => {
+            format!("Set ldap.host to a name in the certificate's subjectAltName, or issue a certificate that lists {} there. The common name (CN) is ignored", server.host)
+        }
+        LdapError::Certificate(why) if why.contains("nobody") => "Name a file with the certificate of its issuer: directory.ca in the configuration of every node".into(),
+        LdapError::Certificate(_) => "The directory server needs a new certificate".into(),
+        LdapError::Tls(_) | LdapError::Malformed => OTHER_KIND.into(),
+        LdapError::Refused(_) => "The server offers no StartTLS: set ldap.sslEnabled to true, with port 636".into(),
+        LdapError::TooLarge | LdapError::Filter(_) => String::new(),
+    }
+}
+
+/// What to change if a search for users or groups fails.
+fn search_advice(why: &LdapError) -> &'static str {
+    let LdapError::Refused(outcome) = why else {
+        return "The connection broke; try again, or set ldap.readTimeout higher";
+    };
+    match outcome.code {
+        32 => "There is no such entry: check ldap.baseDN and ldap.alternateBaseDN",
+        34 => {
+            "A DN looks like ou=People,dc=example,dc=org: check ldap.baseDN and ldap.alternateBaseDN"
+        }
+        4 | 11 => {
+            "The server's size limit was reached: allow paged results (RFC 2696) for ldap.adminDN, or raise its limits there"
+        }
+        1 | 8 | 50 => {
+            "The bind account may not read this: set ldap.adminDN and ldap.adminPassword, or give that entry the right to read"
+        }
+        _ => "Check ldap.searchFilter and ldap.groupSearchFilter",
+    }
+}

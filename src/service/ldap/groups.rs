@@ -1,0 +1,358 @@
+//! Syncs directory groups and their members, including nested groups.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+
+use hearth_base::escape::escape_node;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_ldap::{Connection, Entry, LdapError, Search};
+use hearth_state::Command;
+use hearth_state::groups::{self, Command as Group, Renewed};
+use hearth_state::users::EntryId;
+
+use super::identity::id_of;
+use super::removal_guard::is_odd;
+use super::settings::Groups;
+use super::sync::Run;
+use super::user_entry::SID;
+use super::{Trouble, dn};
+use crate::groups::DESCRIPTION_MAX;
+use crate::{AuditText, ServiceError};
+
+/// The maximum number of added members in one command, and likewise of removed ones.
+const MOVED_MAX: usize = 5_000;
+/// How many memberships a sync may always remove. Beyond that, removing more than half needs
+/// confirmation.
+const LEAVING_MAX: usize = 10;
+
+/// A group entry found in the directory.
+#[derive(Debug)]
+pub struct Found {
+    pub dn: String,
+    pub id: Option<EntryId>,
+    /// All values of the name attribute, at least one.
+    pub names: Vec<Arc<str>>,
+    /// The position of the search base under which it was found.
+    pub base: usize,
+    /// The group that it is synced to. Without one it still counts as a nested group.
+    pub group: Option<Arc<str>>,
+    description: Option<Box<str>>,
+    members: Vec<Member>,
+}
+
+impl Found {
+    /// Whether the group of this name was last synced from this DN.
+    pub fn was_synced_to(&self, groups: &groups::Groups, name: &str) -> bool {
+        let entry = groups.get(name).and_then(|group| group.entry.as_ref());
+        entry.is_some_and(|entry| dn::key(&entry.dn) == dn::key(&self.dn))
+    }
+}
+
+#[derive(Debug)]
+enum Member {
+    /// The key of the member's DN.
+    Entry(dn::Key),
+    User(Localpart),
+}
+
+impl Member {
+    fn new(groups: &Groups, value: &[u8]) -> Option<Self> {
+        let text = std::str::from_utf8(value).ok()?;
+        match groups.has_names {
+            true => Localpart::parse(&escape_node(text)).ok().map(Self::User),
+            false => Some(Self::Entry(dn::key(text))),
+        }
+    }
+}
+
+/// Active Directory returns the members of large groups in ranges: `member;range=0-1499`. Returns
+/// the values of one range, and the start of the next one, if any.
+fn piece<'e>(entry: &'e Entry, member: &str) -> (&'e [Vec<u8>], Option<usize>) {
+    let begins = format!("{};range=", member.to_ascii_lowercase());
+    let mut attributes = entry.attributes.iter();
+    let found = attributes.find_map(|(name, values)| Some((name.strip_prefix(&begins)?, values)));
+    match found {
+        None => (entry.values(member), None),
+        Some((range, values)) => {
+            let last = range
+                .split_once('-')
+                .and_then(|(_, last)| last.parse::<usize>().ok());
+            (values, last.map(|last| last + 1))
+        }
+    }
+}
+
+impl Run<'_> {
+    pub(super) async fn groups(
+        &mut self,
+        connection: &mut Connection,
+        failed: &impl Fn(LdapError) -> Trouble,
+    ) -> Result<(), ServiceError> {
+        let mut found = match &self.settings.groups {
+            Some(groups) => self.find(connection, groups).await.map_err(failed)?,
+            None => Vec::new(),
+        };
+        self.state = self.service.read_for(&self.caller).await?;
+        self.rename_groups(&found).await?;
+        self.state = self.service.read_for(&self.caller).await?;
+        self.assign_groups(&mut found);
+        let names: HashSet<Arc<str>> = found.iter().filter_map(|one| one.group.clone()).collect();
+        self.summary.groups = names.len();
+        let changes = self.changes(&found);
+        let (known, leaving) = self.leaving(&changes);
+        if !self.is_confirmed && leaving > LEAVING_MAX.max(known / 2) {
+            self.summary.hold(known, leaving, "people in groups");
+            return Ok(());
+        }
+        self.summary.changed_groups = changes.len();
+        for change in changes {
+            self.renew(change).await?;
+        }
+        self.miss(&names).await
+    }
+
+    async fn find(
+        &mut self,
+        connection: &mut Connection,
+        groups: &Groups,
+    ) -> Result<Vec<Found>, LdapError> {
+        let (settings, mut found) = (self.settings, Vec::new());
+        // One search base can lie within the other.
+        let mut seen = HashSet::new();
+        for (position, base) in settings.bases.iter().enumerate() {
+            let mut entries = Vec::new();
+            let search = settings.search_groups(base, groups);
+            let mut results = connection.search(search).await?;
+            while let Some(entry) = results.next().await? {
+                entries.push(entry);
+            }
+            for entry in entries {
+                let values = entry.values(&groups.name).iter();
+                let texts =
+                    values.filter_map(|value| Some(std::str::from_utf8(value).ok()?.trim()));
+                let names: Vec<Arc<str>> = texts
+                    .filter(|text| !text.is_empty())
+                    .map(Arc::from)
+                    .collect();
+                if names.is_empty() || !seen.insert(dn::key(&entry.dn)) {
+                    continue;
+                }
+                let description = entry.text(&groups.description);
+                let description: Option<String> =
+                    description.map(|text| text.chars().take(DESCRIPTION_MAX).collect());
+                let mut members = members(connection, groups, &entry).await?;
+                let sid = entry.values(SID).first();
+                let primary = sid.and_then(|sid| self.primary_groups.get(sid));
+                members.extend(primary.into_iter().flatten().cloned().map(Member::User));
+                found.push(Found {
+                    id: id_of(settings, &entry),
+                    names,
+                    base: position,
+                    group: None,
+                    description: description.map(Into::into),
+                    members,
+                    dn: entry.dn,
+                });
+            }
+        }
+        Ok(found)
+    }
+
+    /// The changes that bring the stored groups in line with the directory.
+    fn changes(&self, found: &[Found]) -> Vec<Renewed> {
+        let places: HashMap<dn::Key, usize> = (0..)
+            .zip(found)
+            .map(|(at, one)| (dn::key(&one.dn), at))
+            .collect();
+        let mut changes = Vec::new();
+        for (at, group) in found.iter().enumerate() {
+            let Some(name) = &group.group else {
+                continue;
+            };
+            let old = self.state.groups.get(name);
+            let new = self.people_of(at, found, &places);
+            let people = old.map(|old| old.people().cloned().collect::<BTreeSet<_>>());
+            let people = people.unwrap_or_default();
+            let entry = old.and_then(|old| old.entry.as_ref());
+            let is_same = entry.is_some_and(|entry| {
+                entry.gone.is_none() && *entry.dn == *group.dn && entry.id == group.id
+            }) && old.is_some_and(|old| old.description == group.description);
+            if !is_same || new != people {
+                changes.push(Renewed {
+                    name: Arc::clone(name),
+                    dn: group.dn.as_str().into(),
+                    id: group.id,
+                    description: group.description.clone(),
+                    joined: new.difference(&people).cloned().collect(),
+                    left: people.difference(&new).cloned().collect(),
+                });
+            }
+        }
+        changes
+    }
+
+    /// The synced users in a group, including those of nested groups if these are flattened.
+    /// Nesting may be cyclic.
+    fn people_of(
+        &self,
+        at: usize,
+        all: &[Found],
+        places: &HashMap<dn::Key, usize>,
+    ) -> BTreeSet<BareJid> {
+        let flattens = self
+            .settings
+            .groups
+            .as_ref()
+            .is_some_and(|groups| groups.flattens);
+        let (mut people, mut seen, mut open) = (BTreeSet::new(), HashSet::from([at]), vec![at]);
+        while let Some(group) = open.pop().and_then(|at| all.get(at)) {
+            for member in &group.members {
+                let name = match member {
+                    Member::User(name) => self.names.get(name),
+                    Member::Entry(key) => self.found.get(key),
+                };
+                people.extend(name.map(|name| self.service.jid(name)));
+                let inner = match member {
+                    Member::Entry(key) if flattens => places.get(key),
+                    _ => None,
+                };
+                open.extend(inner.filter(|inner| seen.insert(**inner)));
+            }
+        }
+        people
+    }
+
+    /// The number of memberships in directory groups, and how many of them would be removed.
+    fn leaving(&self, changes: &[Renewed]) -> (usize, usize) {
+        let groups = self.state.groups.iter();
+        let own = groups.filter(|(_, group)| group.entry.is_some());
+        let known = own.map(|(_, group)| group.len()).sum();
+        (known, changes.iter().map(|change| change.left.len()).sum())
+    }
+
+    /// Applies the change of one group, split into several commands if it is large.
+    async fn renew(&mut self, change: Renewed) -> Result<(), ServiceError> {
+        let (joined, left) = (
+            change.joined.chunks(MOVED_MAX),
+            change.left.chunks(MOVED_MAX),
+        );
+        let (mut joined, mut left) = (joined.map(<[_]>::to_vec), left.map(<[_]>::to_vec));
+        let mut next = Some((
+            joined.next().unwrap_or_default(),
+            left.next().unwrap_or_default(),
+        ));
+        while let Some((joined_now, left_now)) = next {
+            let text = AuditText::with(
+                format!("the group {} has changed in the directory", change.name),
+                [
+                    format!("joined = {}", names(&joined_now)),
+                    format!("left = {}", names(&left_now)),
+                ],
+            );
+            let part = Renewed {
+                joined: joined_now,
+                left: left_now,
+                ..change.clone()
+            };
+            let renew = Command::Groups(Group::Renew(vec![part]));
+            self.service.act(&self.caller, text, renew).await?;
+            next = match (joined.next(), left.next()) {
+                (None, None) => None,
+                (joined, left) => Some((joined.unwrap_or_default(), left.unwrap_or_default())),
+            };
+        }
+        Ok(())
+    }
+
+    /// Empties groups that are missing from the directory, and deletes those that have been missing
+    /// for too long.
+    async fn miss(&mut self, found: &HashSet<Arc<str>>) -> Result<(), ServiceError> {
+        let before = self.removal(&self.state);
+        let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
+        for (name, group) in self.state.groups.iter() {
+            match group.entry.as_ref().map(|entry| entry.gone) {
+                Some(None) => {
+                    known += 1;
+                    if !found.contains(name) {
+                        missing.push(Arc::clone(name));
+                    }
+                }
+                Some(Some(since))
+                    if before.is_some_and(|before| since < before) && !found.contains(name) =>
+                {
+                    long_gone.push(name.to_string());
+                }
+                _ => {}
+            }
+        }
+        if !self.is_confirmed && is_odd(known, missing.len(), self.percent()) {
+            self.summary.hold(known, missing.len(), "groups");
+            return Ok(());
+        }
+        if !missing.is_empty() {
+            let text = AuditText::with(
+                "groups have left the directory, and are empty",
+                missing.join(", "),
+            );
+            let miss = Command::Groups(Group::Miss(missing));
+            self.service.act(&self.caller, text, miss).await?;
+        }
+        for name in long_gone {
+            self.service.delete_group(&self.caller, name).await?;
+        }
+        Ok(())
+    }
+}
+
+fn names(people: &[BareJid]) -> String {
+    let names: Vec<&str> = people.iter().filter_map(BareJid::node).collect();
+    names.join(", ")
+}
+
+async fn members(
+    connection: &mut Connection,
+    groups: &Groups,
+    entry: &Entry,
+) -> Result<Vec<Member>, LdapError> {
+    let (values, mut next) = piece(entry, &groups.member);
+    let member = |value: &Vec<u8>| Member::new(groups, value);
+    let mut members: Vec<Member> = values.iter().filter_map(member).collect();
+    while let Some(from) = next {
+        let search = Search {
+            base: &entry.dn,
+            scope: 0,
+            filter: "(objectClass=*)",
+            attributes: vec![format!("{};range={from}-*", groups.member)],
+            page: 1,
+        };
+        let mut results = connection.search(search).await?;
+        let Some(entry) = results.next().await? else {
+            break;
+        };
+        let (values, then) = piece(&entry, &groups.member);
+        members.extend(values.iter().filter_map(member));
+        next = then.filter(|then| *then > from);
+    }
+    Ok(members)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_groups_come_in_pieces() {
+        let entry = |name: &str| Entry {
+            dn: String::new(),
+            attributes: [(name.to_owned(), vec![b"x".to_vec()])].into(),
+        };
+        for (name, next) in [
+            ("member;range=0-1499", Some(1500)),
+            ("member;range=1500-*", None),
+            ("member", None),
+        ] {
+            let entry = entry(name);
+            assert_eq!(piece(&entry, "Member"), (&[b"x".to_vec()][..], next));
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Ties accounts to directory entries by an id that survives renames and is never reused.
+
+use std::collections::HashMap;
+
+use hearth_base::jid::Localpart;
+use hearth_state::users::{Command as User, EntryId, EntryRename};
+use hearth_state::{Command, State};
+use sha2::{Digest, Sha256};
+
+use super::settings::Settings;
+use super::user_entry::Found;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// The id of an entry: a hash of the first id attribute that it has.
+pub fn id_of(settings: &Settings, entry: &hearth_ldap::Entry) -> Option<EntryId> {
+    let value = settings
+        .id_attributes
+        .iter()
+        .find_map(|name| entry.values(name).first())?;
+    let hash: [u8; 32] = Sha256::digest(value).into();
+    hash.first_chunk().copied()
+}
+
+/// An index from directory entries to their accounts.
+#[derive(Debug, Default)]
+pub struct Bindings {
+    by_id: HashMap<EntryId, Localpart>,
+    /// Current accounts that have no id.
+    by_dn: HashMap<Box<str>, Localpart>,
+}
+
+impl Bindings {
+    pub fn of(state: &State) -> Self {
+        let mut bindings = Self::default();
+        for (name, user) in state.users.after(None) {
+            let Some(entry) = &user.entry else {
+                continue;
+            };
+            if let Some(id) = entry.id {
+                bindings.by_id.insert(id, name.clone());
+            } else if entry.gone.is_none() {
+                bindings.by_dn.insert(entry.dn.clone(), name.clone());
+            }
+        }
+        bindings
+    }
+
+    /// The account without an id that was last synced from this DN.
+    pub fn unbound_at(&self, dn: &str) -> Option<&Localpart> {
+        self.by_dn.get(dn)
+    }
+
+    /// Gives `found` the username that its account has now. Returns the rename that is due if the
+    /// entry no longer has that name.
+    pub fn resolve(&self, state: &State, found: &mut Found) -> Option<EntryRename> {
+        let person = &mut found.person;
+        let unbound = self.unbound_at(&person.entry.dn);
+        if let Some(name) = unbound.filter(|name| found.usernames.contains(name)) {
+            person.username = name.clone();
+        }
+        let id = person.entry.id?;
+        let namesake = state.users.get(&person.username);
+        if namesake.and_then(|user| user.entry.as_ref()?.id) == Some(id) {
+            return None;
+        }
+        let from = self.by_id.get(&id)?.clone();
+        let to = std::mem::replace(&mut person.username, from.clone());
+        (!found.usernames.contains(&from)).then_some(EntryRename { id, from, to })
+    }
+}
+
+impl Service {
+    pub(super) async fn rename_entry(
+        &self,
+        caller: &Caller,
+        rename: EntryRename,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::with(
+            format!("edited user {}", rename.from),
+            format!("renamed to {} in the directory", rename.to),
+        );
+        self.act(caller, text, Command::Users(User::RenameEntry(rename)))
+            .await
+    }
+}

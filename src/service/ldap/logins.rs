@@ -1,0 +1,421 @@
+//! Verifies the passwords of directory users with an LDAP bind. During a directory outage, the
+//! cached credentials of the last accepted password stay valid for a limited time.
+
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::Secret;
+use hearth_base::telemetry::metrics::Bound;
+use hearth_ldap::{Connection, LdapError, Search, Server};
+use hearth_state::users::{Command as User, Entry, Verified};
+use hearth_state::{Command, State};
+use tokio::time::timeout;
+
+use super::bind::{Verdict, bind};
+use super::identity::Bindings;
+use super::settings::Settings;
+use super::{Trouble, no_servers, user_entry};
+use crate::properties::LDAP_OFFLINE_HOURS;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// The total timeout for a login across all servers.
+const LOGIN_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long an unresponsive directory is not contacted.
+const REST: Duration = Duration::from_secs(5);
+const HOUR: Duration = Duration::from_secs(3600);
+/// The maximum delay that caching the credentials may add to a login.
+const KEEPING_TIME: Duration = Duration::from_secs(2);
+
+/// The result of a login attempt on one server.
+enum Attempt {
+    NoEntry,
+    Denied(Verdict),
+    Accepted(Box<user_entry::Found>, IpAddr),
+    /// The server works, but failed on the bind of this user.
+    BindFailed(LdapError),
+}
+
+impl Service {
+    /// Verifies the password of a directory user. `None` if the directory has no such user, or the
+    /// account is local.
+    ///
+    /// # Errors
+    /// The directory is down and the account has no valid cached credentials, or too many logins
+    /// are queued.
+    pub(crate) async fn is_password_there(
+        &self,
+        state: &State,
+        name: &str,
+        password: &Secret,
+    ) -> Result<Option<Verdict>, ServiceError> {
+        let user = state.users.get(name);
+        let entry = user.and_then(|user| user.entry.as_deref());
+        let is_on = state.properties.has_directory();
+        let Ok(name) = Localpart::parse(name) else {
+            return Ok(None);
+        };
+        if entry.is_none() && (!is_on || user.is_some_and(|user| user.is_local())) {
+            return Ok(None);
+        }
+        // Servers treat a bind without a password as anonymous, and accept it.
+        if password.is_empty() {
+            return Ok(Some(Verdict::Rejected));
+        }
+        let asked = match is_on {
+            true => self.ask_there(state, &name, entry, password).await?,
+            false => Err(super::unset()),
+        };
+        match (asked, entry) {
+            (Ok(verdict), _) => {
+                if verdict == Some(Verdict::Accepted) {
+                    self.keep_keys(&name, password).await;
+                }
+                Ok(verdict)
+            }
+            (Err(trouble), Some(entry)) => {
+                tracing::warn!(%trouble, "the directory is unavailable; using cached credentials for a login");
+                let is_right = self.is_last_password(state, &name, entry, password).await?;
+                is_right
+                    .map(|is_right| Some(is_right.into()))
+                    .ok_or_else(|| trouble.into())
+            }
+            (Err(trouble), None) => Err(trouble.into()),
+        }
+    }
+
+    /// Waits for a permit and queries the directory. The outer error concerns this node, the inner
+    /// one the directory.
+    async fn ask_there(
+        &self,
+        state: &State,
+        name: &Localpart,
+        entry: Option<&Entry>,
+        password: &Secret,
+    ) -> Result<Result<Option<Verdict>, Trouble>, ServiceError> {
+        let full = || {
+            Bound::Directory.hit();
+            ServiceError::Overloaded
+        };
+        let _queued = self.directory.queue.try_acquire().map_err(|_| full())?;
+        let place = self.directory.places.acquire().await;
+        let _place = place.map_err(ServiceError::internal)?;
+        if self.directory.rests() {
+            let why = "the directory was unreachable a moment ago";
+            return Ok(Err(Trouble::Setting(why.into())));
+        }
+        let settings = match Settings::read(state) {
+            Ok(Some(settings)) => settings,
+            Ok(None) => return Ok(Err(super::unset())),
+            Err(trouble) => return Ok(Err(trouble)),
+        };
+        let verdict = match self.try_servers(&settings, name, entry, password).await {
+            Err(trouble) => return Ok(Err(trouble)),
+            Ok(Attempt::BindFailed(why)) => {
+                let server = format!("bind of {name}");
+                return Ok(Err(Trouble::Server { server, why }));
+            }
+            Ok(Attempt::NoEntry) => entry.map(|_| Verdict::Rejected),
+            Ok(Attempt::Denied(verdict)) => Some(verdict),
+            Ok(Attempt::Accepted(found, peer)) => {
+                let caller = Caller::new("directory", peer, "LDAP");
+                let Some(entry) = entry else {
+                    return Ok(Ok(Some(self.provision(&caller, *found).await?)));
+                };
+                if has_newer_password(entry, &found.person.entry) {
+                    let recorded = self.record_password_change(&caller, name, *found, password);
+                    if let Err(error) = recorded.await {
+                        tracing::warn!(user = %name, %error, "cannot record a password change before the next LDAP sync");
+                    }
+                }
+                Some(Verdict::Accepted)
+            }
+        };
+        Ok(Ok(verdict))
+    }
+
+    /// Tries the login on one server after another until one responds.
+    async fn try_servers(
+        &self,
+        settings: &Settings,
+        name: &Localpart,
+        entry: Option<&Entry>,
+        password: &Secret,
+    ) -> Result<Attempt, Trouble> {
+        let servers = self.directory.failover_order(settings);
+        // An unresponsive server must leave time for the others.
+        let share = LOGIN_TIMEOUT / u32::try_from(servers.len()).unwrap_or(u32::MAX).max(1);
+        let mut outcome = Err(no_servers());
+        for server in servers {
+            let attempt = timeout(
+                share,
+                self.try_server(settings, server, name, entry, password),
+            )
+            .await;
+            match attempt.unwrap_or_else(|_| Err(Trouble::at(server, LdapError::Silent))) {
+                Ok(failed @ Attempt::BindFailed(_)) => outcome = Ok(failed),
+                Ok(attempt) => {
+                    self.directory.prefer(server);
+                    return Ok(attempt);
+                }
+                Err(trouble) => {
+                    tracing::warn!(%trouble, "an LDAP server failed during a login");
+                    let is_final = !trouble.is_server_failure();
+                    outcome = outcome.or(Err(trouble));
+                    if is_final {
+                        break;
+                    }
+                }
+            }
+        }
+        if outcome.is_err() {
+            self.directory.rest(Some(Instant::now() + REST));
+        }
+        outcome
+    }
+
+    /// Looks the user up, since the entry may have moved or been replaced, and binds as it.
+    async fn try_server(
+        &self,
+        settings: &Settings,
+        server: &Server,
+        name: &Localpart,
+        entry: Option<&Entry>,
+        password: &Secret,
+    ) -> Result<Attempt, Trouble> {
+        let mut connection = self.open_directory(settings, server).await?;
+        let found = look_up(&mut connection, settings, name, entry).await;
+        let Some(found) = found.map_err(|why| Trouble::at(server, why))? else {
+            return Ok(Attempt::NoEntry);
+        };
+        match bind(&mut connection, &found.person.entry.dn, password).await {
+            Ok(None) if found.person.entry.disabled => {
+                Ok(Attempt::Denied(Verdict::AccountDisabled))
+            }
+            Ok(None) => Ok(Attempt::Accepted(Box::new(found), connection.peer)),
+            Ok(Some(denial)) => {
+                tracing::info!(user = %name, reason = %denial.reason, "the directory refused a login");
+                Ok(Attempt::Denied(denial.verdict))
+            }
+            Err(LdapError::Refused(outcome)) if !outcome.is_outage() => {
+                Ok(Attempt::BindFailed(LdapError::Refused(outcome)))
+            }
+            Err(why) => Err(Trouble::at(server, why)),
+        }
+    }
+
+    /// Creates or renames the account of a user whom no sync has seen under this name.
+    async fn provision(
+        &self,
+        caller: &Caller,
+        mut found: user_entry::Found,
+    ) -> Result<Verdict, ServiceError> {
+        let (state, name) = (self.read().await?, found.person.username.clone());
+        if let Some(rename) = Bindings::of(&state).resolve(&state, &mut found) {
+            found.person.username = name.clone();
+            self.rename_entry(caller, rename).await?;
+        }
+        if found.person.username != name {
+            // The entry has several usernames, and its account has another one of them.
+            return Ok(Verdict::Rejected);
+        }
+        let id = found.person.entry.id;
+        let text = AuditText::new(format!("{name} came from the directory"));
+        self.sync_user(caller, text, found).await?;
+        // Another account may have taken the name in the meantime.
+        let state = self.read().await?;
+        let entry = state.users.get(&name).and_then(|user| user.entry.as_ref());
+        Ok(entry.is_some_and(|entry| entry.id == id).into())
+    }
+
+    /// Revokes what belongs to the old password now. If that were left to the next sync, it would
+    /// also revoke the session and the cached credentials of this login.
+    async fn record_password_change(
+        &self,
+        caller: &Caller,
+        name: &Localpart,
+        mut found: user_entry::Found,
+        password: &Secret,
+    ) -> Result<(), ServiceError> {
+        let state = self.read().await?;
+        let Some((user, entry)) = state
+            .users
+            .get(name)
+            .and_then(|user| Some((user, user.entry.as_ref()?)))
+        else {
+            return Ok(());
+        };
+        // Only a sync may reopen an account: a login also finds entries outside the search filter.
+        if entry.is_closed() || !has_newer_password(entry, &found.person.entry) {
+            return Ok(());
+        }
+        // Active Directory accepts the old password for a while. The sync must end such a session.
+        let (hasher, cached) = (&self.parts.hasher, user.verifier.clone());
+        if entry.verified.is_some() && hasher.verify(cached, password.clone()).await? {
+            return Ok(());
+        }
+        found.person.username = name.clone();
+        let text = AuditText::new(format!("the password of {name} changed in the directory"));
+        self.sync_user(caller, text, found).await?;
+        // The new credentials are cached next, against this node's copy of the entry.
+        self.read().await?;
+        Ok(())
+    }
+
+    /// Verifies a password against the cached credentials. `None` if there are none or they have
+    /// expired.
+    async fn is_last_password(
+        &self,
+        state: &State,
+        name: &Localpart,
+        entry: &Entry,
+        password: &Secret,
+    ) -> Result<Option<bool>, ServiceError> {
+        let since = Timestamp::now().earlier(HOUR * offline_hours(state));
+        let Some(user) = state.users.get(name) else {
+            return Ok(None);
+        };
+        if entry.verified.is_none_or(|verified| verified < since) {
+            return Ok(None);
+        }
+        let hasher = &self.parts.hasher;
+        let is_right = hasher
+            .verify(user.verifier.clone(), password.clone())
+            .await?;
+        Ok(Some(is_right))
+    }
+
+    /// Caches the credentials of an accepted password. If that times out, the login proceeds
+    /// without it.
+    async fn keep_keys(&self, name: &Localpart, password: &Secret) {
+        let kept = timeout(KEEPING_TIME, self.keep_keys_patiently(name, password)).await;
+        if !matches!(kept, Ok(Ok(()))) {
+            tracing::debug!("cannot cache the credentials of a directory user");
+        }
+    }
+
+    async fn keep_keys_patiently(
+        &self,
+        name: &Localpart,
+        password: &Secret,
+    ) -> Result<(), ServiceError> {
+        let state = self.local();
+        let Some((user, entry)) = state
+            .users
+            .get(name)
+            .and_then(|user| Some((user, user.entry.as_ref()?)))
+        else {
+            return Ok(());
+        };
+        if offline_hours(&state) == 0 {
+            return Ok(());
+        }
+        let hasher = &self.parts.hasher;
+        let keys = user.verifier.clone();
+        let is_known = entry.verified.is_some() && hasher.verify(keys, password.clone()).await?;
+        let lately = Timestamp::now().earlier(HOUR);
+        if is_known && entry.verified.is_some_and(|verified| verified > lately) {
+            return Ok(());
+        }
+        let verifier = match is_known {
+            true => None,
+            false => Some(
+                hasher
+                    .derive(password.clone(), self.scram_iterations())
+                    .await?,
+            ),
+        };
+        // If the directory records the time of password changes, a new time triggers revocation.
+        // Active Directory accepts the old password for a while, which would look like another
+        // change here.
+        let is_changed = !is_known && entry.verified.is_some() && entry.password.is_empty();
+        let verified = Verified {
+            outdated: (is_changed && state.nodes.format() >= 3).then(|| user.verifier.clone()),
+            username: name.clone(),
+            password: entry.password.clone(),
+            verifier,
+        };
+        self.act_repeatedly(Command::Users(User::Remember(verified)))
+            .await
+    }
+}
+
+/// Whether the password has changed since `stored`. A lagging replica may report an earlier change.
+fn has_newer_password(stored: &Entry, found: &Entry) -> bool {
+    // Both decimal numbers and generalized times sort by length, then by text.
+    let is_earlier = !found.password.is_empty()
+        && (found.password.len(), &found.password) < (stored.password.len(), &stored.password);
+    !stored.has_same_password(found) && !is_earlier
+}
+
+/// For how many hours after a successful login the cached credentials are valid during an outage.
+fn offline_hours(state: &State) -> u32 {
+    LDAP_OFFLINE_HOURS.get(state)
+}
+
+/// The only entry that has this user name.
+pub(super) async fn find(
+    connection: &mut Connection,
+    settings: &Settings,
+    name: &Localpart,
+) -> Result<Option<user_entry::Found>, LdapError> {
+    let filter = settings.one(name);
+    for base in &settings.bases {
+        let search = settings.search_people(base, &filter);
+        let mut results = connection.search(search).await?;
+        let mut found = None;
+        while let Some(entry) = results.next().await? {
+            let read = user_entry::read(settings, &entry, Timestamp::now()).ok();
+            let Some(read) = read.filter(|read| read.person.username == *name) else {
+                continue;
+            };
+            if found.replace(read).is_some() {
+                return Ok(None); // the username is ambiguous
+            }
+        }
+        if found.is_some() {
+            return Ok(found);
+        }
+    }
+    Ok(None)
+}
+
+/// The entry to bind as. For an existing account that is never the entry of a different person.
+async fn look_up(
+    connection: &mut Connection,
+    settings: &Settings,
+    name: &Localpart,
+    account: Option<&Entry>,
+) -> Result<Option<user_entry::Found>, LdapError> {
+    let found = find(connection, settings, name).await?;
+    let Some(account) = account else {
+        return Ok(found);
+    };
+    let is_own = |found: &user_entry::Found| {
+        let entry = &found.person.entry;
+        let has_same_id = account.id.is_some() && account.id == entry.id;
+        has_same_id || (found.usernames.contains(name) && !account.is_other_than(entry))
+    };
+    if let Some(found) = found.filter(is_own) {
+        return Ok(Some(found));
+    }
+    // The username may be ambiguous or changed, or a wrong filter may be holding the sync.
+    let filter = format!("({}=*)", settings.username);
+    let search = Search {
+        scope: 0,
+        ..settings.search_people(&account.dn, &filter)
+    };
+    let mut results = connection.search(search).await?;
+    let mut found = None;
+    loop {
+        match results.next().await {
+            Ok(Some(entry)) => {
+                let read = user_entry::read(settings, &entry, Timestamp::now()).ok();
+                found = found.or(read.filter(is_own));
+            }
+            Err(why) if why.is_server_failure() => return Err(why),
+            Ok(None) | Err(_) => return Ok(found),
+        }
+    }
+}

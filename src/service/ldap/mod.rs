@@ -1,0 +1,182 @@
+//! Users and groups from an LDAP directory, including Active Directory.
+//!
+//! - [`settings`] reads the system properties `ldap.*`, which are those of Openfire.
+//! - [`person`], [`template`] and [`groups`] map entries to accounts and groups.
+//! - [`identity`] and [`group_identity`] link them to entries across renames and reused names.
+//! - [`renewal`] syncs the state with the directory every few minutes, on the leader.
+//! - [`logins`] verifies passwords against the directory, on the client's node.
+//! - [`warnings`] collects what works but is probably not intended.
+//! - [`check`] tests the whole setup step by step, for operators.
+
+mod bind;
+mod check;
+pub mod dn;
+mod group_identity;
+mod groups;
+mod identity;
+mod logins;
+mod removal_guard;
+mod settings;
+mod sync;
+mod sync_worker;
+mod template;
+mod user_entry;
+mod warnings;
+
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+pub use bind::Verdict;
+pub use check::Check;
+use hearth_ldap::{Connection, LdapError, Server};
+use rustls::ClientConfig;
+use settings::Settings;
+pub use sync::Summary;
+pub use sync_worker::start_sync;
+use tokio::sync::Semaphore;
+
+use super::{Service, ServiceError};
+
+/// The maximum number of concurrent password checks against the directory.
+const AT_ONCE: usize = 64;
+/// How many more checks may be queued.
+const WAITING_MAX: usize = 2000;
+/// How long the trusted CA certificates are cached.
+const TRUST_TIME: Duration = Duration::from_secs(60);
+
+/// This node's runtime state for the directory.
+#[derive(Debug)]
+pub struct Directory {
+    places: Semaphore,
+    queue: Semaphore,
+    /// Until when an unresponsive directory is not contacted.
+    rests: Mutex<Option<Instant>>,
+    /// The server that answered last. It is tried first.
+    preferred: Mutex<Option<String>>,
+    trust: Mutex<Option<(Instant, Arc<ClientConfig>)>>,
+    /// The result of this node's last sync. The lock allows one sync at a time.
+    renewal: tokio::sync::Mutex<Summary>,
+}
+
+impl Default for Directory {
+    fn default() -> Self {
+        Self {
+            places: Semaphore::new(AT_ONCE),
+            queue: Semaphore::new(AT_ONCE + WAITING_MAX),
+            rests: Mutex::default(),
+            preferred: Mutex::default(),
+            trust: Mutex::default(),
+            renewal: tokio::sync::Mutex::default(),
+        }
+    }
+}
+
+impl Directory {
+    /// Sets or clears the time until which the directory is not contacted.
+    fn rest(&self, until: Option<Instant>) {
+        *self.rests.lock().unwrap_or_else(PoisonError::into_inner) = until;
+    }
+
+    /// The servers in the order in which to try them.
+    fn failover_order<'s>(&self, settings: &'s Settings) -> Vec<&'s Server> {
+        let preferred = self
+            .preferred
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let mut servers: Vec<&Server> = settings.servers.iter().collect();
+        servers.sort_by_key(|server| preferred.as_ref() != Some(&named(server)));
+        servers
+    }
+
+    /// Records that a server has completed an operation.
+    fn prefer(&self, server: &Server) {
+        *self
+            .preferred
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = Some(named(server));
+        self.rest(None);
+    }
+
+    fn rests(&self) -> bool {
+        let until = *self.rests.lock().unwrap_or_else(PoisonError::into_inner);
+        until.is_some_and(|until| Instant::now() < until)
+    }
+}
+
+/// Why the directory cannot be queried.
+#[derive(Debug, thiserror::Error)]
+pub enum Trouble {
+    /// A property is missing or invalid. The string names it.
+    #[error("{0}")]
+    Setting(String),
+    #[error("cannot load the trusted CA certificates: {0}")]
+    Trust(io::Error),
+    #[error("{server}: {why}")]
+    Server { server: String, why: LdapError },
+}
+
+impl Trouble {
+    fn at(server: &Server, why: LdapError) -> Self {
+        let server = named(server);
+        Self::Server { server, why }
+    }
+
+    /// Whether to repeat the operation on the next server.
+    fn is_server_failure(&self) -> bool {
+        matches!(self, Self::Server { why, .. } if why.is_server_failure())
+    }
+}
+
+fn no_servers() -> Trouble {
+    Trouble::Setting("ldap.host names no server".into())
+}
+
+impl From<Trouble> for ServiceError {
+    fn from(trouble: Trouble) -> Self {
+        Self::NotNow(format!("cannot query the directory: {trouble}"))
+    }
+}
+
+/// The error for a directory that is not configured.
+fn unset() -> Trouble {
+    let why = "no directory is configured: set ldap.host to its servers";
+    Trouble::Setting(why.into())
+}
+
+/// A server as `host:port`.
+fn named(server: &Server) -> String {
+    format!("{}:{}", server.host, server.port)
+}
+
+impl Service {
+    fn trust(&self) -> Result<Arc<ClientConfig>, Trouble> {
+        let trust = &self.directory.trust;
+        let mut trust = trust.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, config)) = trust.as_ref().filter(|(at, _)| at.elapsed() < TRUST_TIME) {
+            return Ok(Arc::clone(config));
+        }
+        let config = hearth_ldap::trusting(self.config().directory.ca.as_deref());
+        let config = config.map_err(Trouble::Trust)?;
+        *trust = Some((Instant::now(), Arc::clone(&config)));
+        Ok(config)
+    }
+
+    /// Connects to a server and binds as `ldap.adminDN`.
+    async fn open_directory(
+        &self,
+        settings: &Settings,
+        server: &Server,
+    ) -> Result<Connection, Trouble> {
+        let opened = Connection::open(server, &self.trust()?).await;
+        let mut connection = opened.map_err(|why| Trouble::at(server, why))?;
+        if let Some((dn, password)) = &settings.reader {
+            let bound = connection.bind(dn, password.expose()).await;
+            bound.map_err(|why| Trouble::Server {
+                server: format!("{}, as {dn}", named(server)),
+                why,
+            })?;
+        }
+        Ok(connection)
+    }
+}

@@ -1,0 +1,489 @@
+//! LDAP sync: reads all users and groups from the directory and proposes the differences.
+//!
+//! Nothing is written if nothing has changed.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_ldap::{Connection, LdapError, Server};
+use hearth_state::users::{Command as User, Entry, EntryRename, Person, Renewal};
+use hearth_state::{Authority, Command, State, encoding};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::identity::Bindings;
+use super::removal_guard::{is_mass_rename, is_odd};
+use super::settings::Settings;
+use super::warnings::Warnings;
+use super::{Trouble, dn, no_servers, user_entry};
+use crate::auth::credentials::is_admin;
+use crate::properties::{LDAP_LEAVERS_PERCENT, LDAP_REMOVAL_DAYS};
+use crate::{AuditText, Caller, Service, ServiceError};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The maximum number of users in one command, and their approximate maximum size in bytes.
+const TOGETHER: usize = 256;
+const TOGETHER_BYTES: usize = 256 << 10;
+/// The maximum number of skipped entries whose reason is reported.
+const NAMED_MAX: usize = 100;
+/// The maximum number of accounts deleted in one sync.
+const REMOVED_MAX: usize = 1000;
+
+/// The result of a directory synchronization.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "DirectorySyncResult")]
+pub struct Summary {
+    /// How many users the directory has.
+    pub people: usize,
+    /// How many accounts were created.
+    pub came: usize,
+    /// How many accounts were updated.
+    pub changed: usize,
+    /// How many accounts followed a new username.
+    pub renamed: usize,
+    /// How many accounts were locked because their entry is missing.
+    pub left: usize,
+    /// How many accounts were deleted because their entry has been missing for too long.
+    pub removed: usize,
+    /// How many groups the directory has.
+    pub groups: usize,
+    /// How many groups were changed.
+    pub changed_groups: usize,
+    /// How many groups followed a new name.
+    pub renamed_groups: usize,
+    /// Changes that were held back because they affect too many accounts or groups.
+    pub held: Vec<String>,
+    /// How many entries were skipped.
+    pub left_out: usize,
+    /// Why the first of them were skipped.
+    pub reasons: Vec<String>,
+    /// Problems that did not stop the synchronization.
+    pub warnings: Vec<String>,
+}
+
+impl Summary {
+    pub(super) fn leave_out(&mut self, why: String) {
+        self.left_out += 1;
+        if self.reasons.len() < NAMED_MAX {
+            self.reasons.push(why);
+        }
+    }
+}
+
+/// The state of a sync in progress.
+pub(super) struct Run<'r> {
+    pub(super) service: &'r Service,
+    pub(super) settings: &'r Settings,
+    pub(super) caller: Caller,
+    pub(super) state: Arc<State>,
+    pub(super) summary: Summary,
+    /// Whether an operator has confirmed mass changes.
+    pub(super) is_confirmed: bool,
+    /// The usernames of all users found, by DN.
+    pub(super) found: HashMap<dn::Key, Localpart>,
+    pub(super) names: HashSet<Localpart>,
+    /// The users of each primary group, by its SID.
+    pub(super) primary_groups: HashMap<Vec<u8>, Vec<Localpart>>,
+    renames: Vec<EntryRename>,
+    /// How many accounts without an id have a new username at their DN. They cannot be renamed, so
+    /// their entries get new accounts, once it is known that there are few.
+    replacements: usize,
+    accepts_replacements: bool,
+    warnings: Warnings,
+    batch: Vec<Person>,
+    bytes: usize,
+}
+
+impl Service {
+    /// Syncs users and groups from the directory. `caller` is `None` for a scheduled sync.
+    ///
+    /// # Errors
+    /// The directory or the cluster is unavailable.
+    pub async fn renew_directory(
+        &self,
+        caller: Option<&Caller>,
+        is_confirmed: bool,
+    ) -> Result<Summary, ServiceError> {
+        let mut last = self.directory.renewal.lock().await;
+        let state = match caller {
+            Some(caller) => self.read_for(caller).await?,
+            None => self.read().await?,
+        };
+        let settings = Settings::read(&state)?;
+        let settings = settings.ok_or_else(super::unset)?;
+        let mut outcome = Err(no_servers().into());
+        for server in self.directory.failover_order(&settings) {
+            let connection = match self.open_directory(&settings, server).await {
+                Ok(connection) => connection,
+                Err(trouble) if trouble.is_server_failure() => {
+                    tracing::warn!(%trouble, "an LDAP server failed during a sync");
+                    outcome = Err(trouble.into());
+                    continue;
+                }
+                Err(trouble) => return Err(trouble.into()),
+            };
+            let has_failed = AtomicBool::new(false);
+            let source = (server, connection, &has_failed);
+            outcome = self
+                .sync_from(source, &settings, caller, is_confirmed, &mut last)
+                .await;
+            if outcome.is_ok() {
+                self.directory.prefer(server);
+            }
+            if !has_failed.into_inner() {
+                break;
+            }
+        }
+        outcome
+    }
+
+    /// Syncs from one server. Sets `has_failed` if the next server should be tried.
+    async fn sync_from(
+        &self,
+        (server, mut connection, has_failed): (&Server, Connection, &AtomicBool),
+        settings: &Settings,
+        caller: Option<&Caller>,
+        is_confirmed: bool,
+        last: &mut Summary,
+    ) -> Result<Summary, ServiceError> {
+        let state = match caller {
+            Some(caller) => self.read_for(caller).await?,
+            None => self.read().await?,
+        };
+        let mut run = Run {
+            service: self,
+            settings,
+            caller: match caller {
+                None => Caller::new("directory", connection.peer, "LDAP"),
+                // The caller only triggers the sync. The changes come from the directory, so they
+                // have full authority.
+                Some(caller) => Caller {
+                    authority: Authority::Full,
+                    key: None,
+                    condition: None,
+                    ..caller.clone()
+                },
+            },
+            state,
+            summary: Summary::default(),
+            is_confirmed,
+            found: HashMap::new(),
+            names: HashSet::new(),
+            primary_groups: HashMap::new(),
+            renames: Vec::new(),
+            replacements: 0,
+            accepts_replacements: is_confirmed,
+            warnings: Warnings::default(),
+            batch: Vec::new(),
+            bytes: 0,
+        };
+        let failed = |why: LdapError| {
+            has_failed.store(why.is_server_failure(), Ordering::Relaxed);
+            Trouble::at(server, why)
+        };
+        run.people(&mut connection, &failed).await?;
+        run.hold_mass_rename();
+        if run.rename().await? || run.replacements > 0 {
+            // Renames may have freed names for new users, and replacements are still to be created.
+            run.restart().await?;
+            run.people(&mut connection, &failed).await?;
+        }
+        run.report_identities();
+        // Users who are missing by mistake must not be removed from their groups.
+        if run.leavers().await? {
+            run.groups(&mut connection, &failed).await?;
+        }
+        let Run {
+            caller, summary, ..
+        } = run;
+        if summary.warnings != last.warnings {
+            for warning in &summary.warnings {
+                tracing::warn!("LDAP sync: {warning}");
+            }
+        }
+        if !summary.held.is_empty() && summary.held != last.held {
+            let text = AuditText::with(
+                "the directory sync waits for confirmation",
+                summary.held.clone(),
+            );
+            let note = Command::Audit(hearth_state::audit::Command::Note);
+            self.act(&caller, text, note).await?;
+        }
+        if !caller.is_trying() {
+            last.clone_from(&summary);
+        }
+        Ok(summary)
+    }
+
+    /// Creates or updates one account without waiting for the next sync.
+    pub(super) async fn sync_user(
+        &self,
+        caller: &Caller,
+        text: AuditText,
+        found: user_entry::Found,
+    ) -> Result<(), ServiceError> {
+        let mut person = found.person;
+        self.map_vcard(&mut person, found.vcard).await?;
+        let (people, adopts) = (vec![person], false);
+        let renew = User::Renew(Renewal { people, adopts });
+        self.act(caller, text, Command::Users(renew)).await
+    }
+}
+
+impl Run<'_> {
+    async fn people(
+        &mut self,
+        connection: &mut Connection,
+        failed: &impl Fn(LdapError) -> Trouble,
+    ) -> Result<(), ServiceError> {
+        let (settings, filter) = (self.settings, self.settings.everybody());
+        let bindings = Bindings::of(&self.state);
+        for base in &settings.bases {
+            let search = settings.search_people(base, &filter);
+            let mut results = connection.search(search).await.map_err(failed)?;
+            while let Some(entry) = results.next().await.map_err(failed)? {
+                if let Some(mut found) = self.take(&bindings, &entry) {
+                    self.service
+                        .map_vcard(&mut found.person, found.vcard)
+                        .await?;
+                    self.bytes += encoding::record(&found.person).len();
+                    self.batch.push(found.person);
+                }
+                if self.batch.len() >= TOGETHER || self.bytes >= TOGETHER_BYTES {
+                    self.flush().await?;
+                }
+            }
+            self.warnings.add_referrals(results.references);
+        }
+        self.summary.people = self.names.len();
+        self.flush().await
+    }
+
+    /// Leaves all usernames as they are if too many have changed, which usually means a wrong setting.
+    fn hold_mass_rename(&mut self) {
+        let known = self.state.users.of_directory();
+        let count = self.renames.len() + self.replacements;
+        if self.is_confirmed || !is_mass_rename(known, count, self.percent()) {
+            self.accepts_replacements = true;
+            return;
+        }
+        let action = match self.replacements {
+            0 => "rename their accounts",
+            _ => "replace the accounts that have no id with empty ones",
+        };
+        self.summary.held.push(format!(
+            "{count} of {known} users have a new username: check ldap.usernameField and ldap.usernameSuffix, or {action} with hearth directory renew --confirm"
+        ));
+        self.renames.clear();
+        self.replacements = 0;
+    }
+
+    /// Renames the accounts whose entries have a new username. Returns whether there were any.
+    async fn rename(&mut self) -> Result<bool, ServiceError> {
+        // One rename can free the name that another one needs.
+        loop {
+            let state = self.service.read_for(&self.caller).await?;
+            let (mut claimed, before) = (HashSet::new(), self.summary.renamed);
+            for rename in std::mem::take(&mut self.renames) {
+                if state.users.contains(&rename.to) || !claimed.insert(rename.to.clone()) {
+                    self.renames.push(rename);
+                    continue;
+                }
+                match self
+                    .service
+                    .rename_entry(&self.caller, rename.clone())
+                    .await
+                {
+                    Ok(()) => self.summary.renamed += 1,
+                    Err(ServiceError::Refused(_) | ServiceError::OverBudget(_)) => {
+                        self.renames.push(rename)
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+            if self.summary.renamed == before {
+                return Ok(before > 0);
+            }
+        }
+    }
+
+    /// Prepares a second pass over the users.
+    async fn restart(&mut self) -> Result<(), ServiceError> {
+        self.state = self.service.read_for(&self.caller).await?;
+        self.found.clear();
+        self.names.clear();
+        self.primary_groups.clear();
+        self.renames.clear();
+        self.summary.reasons.clear();
+        self.summary.left_out = 0;
+        self.warnings = Warnings::default();
+        Ok(())
+    }
+
+    fn report_identities(&mut self) {
+        for EntryRename { from, to, .. } in std::mem::take(&mut self.renames) {
+            self.summary.leave_out(format!(
+                "{from} is now {to} in the directory, but keeps the old username while another account has the new one"
+            ));
+        }
+        self.summary.warnings = self.warnings.messages(self.settings);
+    }
+
+    /// Records a user. Returns the user if the account has to be created or updated.
+    fn take(
+        &mut self,
+        bindings: &Bindings,
+        entry: &hearth_ldap::Entry,
+    ) -> Option<user_entry::Found> {
+        let read = user_entry::read(self.settings, entry, Timestamp::now());
+        let taken = read.and_then(|found| self.admit(bindings, found));
+        taken.unwrap_or_else(|why| {
+            self.summary.leave_out(why);
+            None
+        })
+    }
+
+    /// Like [`Run::take`]. The error says why the entry gets no account.
+    fn admit(
+        &mut self,
+        bindings: &Bindings,
+        mut found: user_entry::Found,
+    ) -> Result<Option<user_entry::Found>, String> {
+        let rename = bindings.resolve(&self.state, &mut found);
+        let (name, new) = (&found.person.username, &found.person.entry);
+        let old = self.state.users.get(name);
+        let former = old.and_then(|old| old.entry.as_ref());
+        if former.is_some_and(|former| former.is_other_than(new)) {
+            return Err(format!(
+                "{} is a different person than the owner of the account {name}, and gets no account until that one is deleted",
+                new.dn
+            ));
+        }
+        let is_local = old.is_some_and(|old| old.is_local());
+        let adopts = self.settings.adopts && !is_admin(&self.state, &self.service.jid(name));
+        if is_local && !adopts {
+            return Err(format!(
+                "{name} is the name of a local account, which is left unchanged"
+            ));
+        }
+        let replaced = bindings.unbound_at(&new.dn);
+        let replaced = replaced.filter(|_| old.is_none() && !self.accepts_replacements);
+        let name = replaced.unwrap_or(name);
+        self.replacements += usize::from(replaced.is_some());
+        if !self.names.insert(name.clone()) {
+            return Err(format!(
+                "{} has the user name of another entry: {name}",
+                new.dn
+            ));
+        }
+        self.found.insert(dn::key(&new.dn), name.clone());
+        self.renames.extend(rename);
+        self.warnings.add_user(&found);
+        if let Some(sid) = &found.primary_group {
+            let members = self.primary_groups.entry(sid.clone()).or_default();
+            members.push(name.clone());
+        }
+        let is_known = |former: &Arc<Entry>| {
+            // A different photo was set while no directory was configured.
+            let shows_photo =
+                former.photo.is_none() || former.photo.as_ref() == self.state.vcards.photo(name);
+            former.digest == new.digest
+                && former.id == new.id
+                && former.password_fingerprint == new.password_fingerprint
+                && former.gone.is_none()
+                && shows_photo
+        };
+        let is_due = replaced.is_none() && !former.is_some_and(is_known);
+        Ok(is_due.then_some(found))
+    }
+
+    async fn flush(&mut self) -> Result<(), ServiceError> {
+        self.bytes = 0;
+        let people = std::mem::take(&mut self.batch);
+        if people.is_empty() {
+            return Ok(());
+        }
+        let is_new = |person: &&Person| !self.state.users.contains(&person.username);
+        let (new, changed): (Vec<&Person>, Vec<&Person>) = people.iter().partition(is_new);
+        let names = |people: &[&Person]| {
+            let names: Vec<&str> = people.iter().map(|one| one.username.as_str()).collect();
+            names.join(", ")
+        };
+        let lines = [
+            format!("new = {}", names(&new)),
+            format!("changed = {}", names(&changed)),
+        ];
+        let summary = format!(
+            "{} people came from the directory, and {} changed",
+            new.len(),
+            changed.len()
+        );
+        self.summary.came += new.len();
+        self.summary.changed += changed.len();
+        let adopts = self.settings.adopts;
+        let renew = User::Renew(Renewal { people, adopts });
+        let text = AuditText::with(summary, lines);
+        self.service
+            .act(&self.caller, text, Command::Users(renew))
+            .await
+    }
+
+    /// Locks users who are missing from the directory, and deletes those missing for longer than
+    /// the retention period. Returns `false` if the change is held for confirmation.
+    async fn leavers(&mut self) -> Result<bool, ServiceError> {
+        let state = self.service.read_for(&self.caller).await?;
+        let (mut known, mut missing, mut long_gone) = (0, Vec::new(), Vec::new());
+        let before = self.removal(&state);
+        for (name, user) in state.users.after(None) {
+            match user.entry.as_ref().map(|entry| entry.gone) {
+                None => {}
+                Some(Some(since)) if before.is_some_and(|before| since < before) => {
+                    long_gone.push(name.clone());
+                }
+                Some(Some(_)) => {}
+                Some(None) => {
+                    known += 1;
+                    if !self.names.contains(name) {
+                        missing.push(name.clone());
+                    }
+                }
+            }
+        }
+        if !self.is_confirmed && is_odd(known, missing.len(), self.percent()) {
+            self.summary.hold(known, missing.len(), "people");
+            return Ok(false);
+        }
+        self.summary.left = missing.len();
+        for people in missing.chunks(TOGETHER) {
+            let names: Vec<&str> = people.iter().map(Localpart::as_str).collect();
+            let summary = format!(
+                "{} people have left the directory, and are locked",
+                people.len()
+            );
+            let text = AuditText::with(summary, names.join(", "));
+            let miss = Command::Users(User::Miss(people.to_vec()));
+            self.service.act(&self.caller, text, miss).await?;
+        }
+        for name in long_gone.into_iter().take(REMOVED_MAX) {
+            self.service.delete_user(&self.caller, name).await?;
+            self.summary.removed += 1;
+        }
+        Ok(true)
+    }
+
+    /// Users missing since before this time are deleted. `None` if deletion is disabled.
+    pub(super) fn removal(&self, state: &State) -> Option<Timestamp> {
+        let days = Some(LDAP_REMOVAL_DAYS.get(state)).filter(|days| *days > 0)?;
+        Some(Timestamp::now().earlier(DAY * days))
+    }
+
+    /// The percentage of users that may go missing in one sync without confirmation.
+    pub(super) fn percent(&self) -> usize {
+        LDAP_LEAVERS_PERCENT.get(&self.state).into()
+    }
+}

@@ -1,0 +1,106 @@
+//! Schedules the LDAP sync on the leader, and reports a sync that fails or is held.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use hearth_base::telemetry::health::{Check, Severity};
+use hearth_base::telemetry::metrics::Renewal;
+use hearth_base::worker::{Next, RunResult, Task, Worker};
+use hearth_state::State;
+use sha2::{Digest, Sha256};
+
+use crate::Service;
+use crate::properties::LDAP_SYNC_MINUTES;
+
+/// How often the leader checks whether a sync is due. Changed settings must be stable for this long.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// The delay after a sync that failed or was held.
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
+
+pub fn start_sync(service: &Arc<Service>) {
+    let task = LdapSync {
+        service: Arc::clone(service),
+        settings: None,
+        due: Instant::now(),
+    };
+    let worker = Worker::leader_only("ldap-sync").every(POLL_INTERVAL);
+    service.workers().spawn(worker, task);
+}
+
+struct LdapSync {
+    service: Arc<Service>,
+    /// The fingerprint of the settings at the last poll.
+    settings: Option<[u8; 32]>,
+    due: Instant,
+}
+
+impl Task for LdapSync {
+    async fn run(&mut self) -> RunResult {
+        let state = self.service.local();
+        if !state.properties.has_directory() {
+            let was_configured = self.settings.is_some();
+            self.step_down();
+            // Removing the directory clears an earlier failure.
+            return Ok(if was_configured {
+                Next::Idle
+            } else {
+                Next::Skipped
+            });
+        }
+        let settings = Some(fingerprint(&state));
+        if settings != self.settings {
+            (self.settings, self.due) = (settings, Instant::now());
+            return Ok(Next::Skipped);
+        }
+        if Instant::now() < self.due {
+            return Ok(Next::Skipped);
+        }
+        let result = self.service.renew_directory(None, false).await;
+        self.due = Instant::now() + RETRY_INTERVAL;
+        let findings = self.service.findings();
+        match result {
+            Ok(summary) if summary.held.is_empty() => {
+                Renewal::Success.count();
+                findings.clear(Check::LdapSync);
+                self.due = Instant::now() + sync_interval(&state);
+            }
+            Ok(summary) => {
+                Renewal::Held.count();
+                let message = format!("LDAP sync is held: {}", summary.held.join("; "));
+                tracing::warn!("{message}");
+                findings.report(Check::LdapSync, Severity::Warning, message);
+            }
+            Err(error) => {
+                Renewal::Failed.count();
+                let message = format!("LDAP sync failed: {error}");
+                tracing::warn!("{message}");
+                findings.report(Check::LdapSync, Severity::Warning, message);
+                return Err(error.into());
+            }
+        }
+        Ok(Next::Idle)
+    }
+
+    fn step_down(&mut self) {
+        self.settings = None;
+        self.service.findings().clear(Check::LdapSync);
+    }
+}
+
+fn sync_interval(state: &State) -> Duration {
+    Duration::from_secs(60 * LDAP_SYNC_MINUTES.get(state))
+}
+
+/// A hash of all `ldap.*` properties.
+fn fingerprint(state: &State) -> [u8; 32] {
+    let mut digest = Sha256::new();
+    let own = state
+        .properties
+        .iter()
+        .filter(|(key, _)| key.starts_with("ldap."));
+    for text in own.flat_map(|(key, stored)| [key, &stored.value]) {
+        digest.update((text.len() as u64).to_be_bytes());
+        digest.update(text);
+    }
+    digest.finalize().into()
+}

@@ -1,0 +1,148 @@
+//! Messages: server broadcasts, messages between users, and relaying between nodes.
+
+pub mod retraction;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use hearth_base::jid::Jid;
+use hearth_cluster::{Delivery, RelayError, Unavailable};
+use hearth_state::budget::affordable_messages;
+use hearth_state::messages::{Archived, Command as Message, NewMessage};
+use hearth_state::sessions::{Announcement, Command as Session};
+use hearth_state::{Command, encoding};
+use hearth_store::{LedgerReader, Space};
+use uuid::Uuid;
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// How much of a message the audit log shows, in characters.
+const NOTED_MAX: usize = 1000;
+
+impl Service {
+    /// Sends a message to all connected users.
+    ///
+    /// # Errors
+    /// [`Invalid::Missing`] without a body, or the cluster is unavailable.
+    pub async fn broadcast(&self, caller: &Caller, body: &str) -> Result<(), ServiceError> {
+        self.announce(caller, None, body).await
+    }
+
+    /// Like [`Service::broadcast`], with an optional subject.
+    ///
+    /// # Errors
+    /// As [`Service::broadcast`]. A subject is rejected while the cluster has nodes of older
+    /// releases.
+    pub async fn announce(
+        &self,
+        caller: &Caller,
+        subject: Option<String>,
+        body: &str,
+    ) -> Result<(), ServiceError> {
+        if body.is_empty() {
+            return Err(Invalid::Missing("body").into());
+        }
+        let mut noted: String = body.chars().take(NOTED_MAX).collect();
+        if noted.len() < body.len() {
+            noted.push_str("...");
+        }
+        let details = ["jid = all active".into(), format!("message = {noted}")];
+        let text = AuditText::with("send server message", details);
+        let command = match subject {
+            None => Session::Broadcast(body.into()),
+            Some(subject) => Session::Announce(Announcement {
+                subject: subject.into(),
+                text: body.into(),
+            }),
+        };
+        self.act(caller, text, Command::Sessions(command)).await
+    }
+
+    /// Checks that a client's message fits into a log entry.
+    ///
+    /// # Errors
+    /// [`ServiceError::OverBudget`]
+    pub fn check_message(&self, from: &Jid, message: &NewMessage) -> Result<(), ServiceError> {
+        affordable_messages(from, std::slice::from_ref(message), &self.local())?;
+        Ok(())
+    }
+
+    /// Writes a session's messages to the log, in order and in as many entries as the budget
+    /// requires. Retries until the cluster has applied them.
+    ///
+    /// # Errors
+    /// The messages are rejected permanently, or this node has stopped.
+    pub async fn send_messages(
+        self: Arc<Self>,
+        from: Jid,
+        serial: u64,
+        messages: Vec<NewMessage>,
+    ) -> Result<(), ServiceError> {
+        let mut rest = &messages[..];
+        while !rest.is_empty() {
+            let (next, later) = rest.split_at(affordable_messages(&from, rest, &self.local())?);
+            let command = Command::Messages(Message::Send {
+                from: from.clone(),
+                serial,
+                messages: next.to_vec(),
+                history: self.history_length(),
+            });
+            match self.act_repeatedly(command).await {
+                Ok(()) => rest = later,
+                // A recipient has joined since the cost was estimated.
+                Err(ServiceError::OverBudget(_)) => tokio::task::yield_now().await,
+                Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
+                    self.lease().acquired().await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads messages from the archive by id, skipping those that no longer exist.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails or a message is damaged.
+    pub async fn archived(
+        &self,
+        mut messages: Vec<u64>,
+    ) -> Result<Vec<(u64, Archived)>, ServiceError> {
+        let state = self.local();
+        messages.retain(|id| !state.messages.erased.contains(*id));
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let read = move || read(ledger.as_ref(), &messages);
+        let read = tokio::task::spawn_blocking(read).await;
+        read.map_err(ServiceError::internal)?
+    }
+
+    /// Relays a best-effort message to another node, outside the log.
+    ///
+    /// # Errors
+    /// See [`RelayError`].
+    pub fn send(&self, node: Uuid, content: Bytes) -> Result<(), RelayError> {
+        self.parts.cluster.send(node, content)
+    }
+
+    /// Waits until another node is unreachable.
+    pub async fn lost(&self, node: Uuid) {
+        self.parts.cluster.lost(node).await;
+    }
+
+    /// Receives the next messages relayed by other nodes.
+    pub async fn receive(&self) -> Option<Delivery> {
+        self.parts.cluster.receive().await
+    }
+}
+
+fn read(ledger: &dyn LedgerReader, messages: &[u64]) -> Result<Vec<(u64, Archived)>, ServiceError> {
+    let mut found = Vec::with_capacity(messages.len());
+    for id in messages {
+        let stored = ledger.get(Space::Archive, *id);
+        if let Some(stored) = stored.map_err(ServiceError::internal)? {
+            let archived = encoding::decode(&stored).map_err(ServiceError::internal)?;
+            found.push((*id, archived));
+        }
+    }
+    Ok(found)
+}

@@ -1,0 +1,92 @@
+//! A bounded scan of the archived messages that have any of several index keys. It blocks on disk
+//! I/O.
+
+use std::collections::VecDeque;
+use std::io;
+use std::ops::Range;
+
+use hearth_state::Mark;
+use hearth_store::Order;
+
+use crate::archive::{Archive, Found};
+
+/// The maximum number of messages that one scan reads.
+pub const MESSAGES_MAX: usize = 20_000;
+/// The maximum number of stanza bytes that one scan reads.
+const BYTES_MAX: usize = 64 << 20;
+/// The number of message numbers fetched from the index at a time.
+const STEP: usize = 256;
+
+pub struct Scan<'a> {
+    archive: &'a Archive,
+    marks: &'a [Mark],
+    /// The numbers that have not been fetched from the index yet.
+    range: Range<u64>,
+    order: Order,
+    fetched: VecDeque<u64>,
+    messages_left: usize,
+    bytes_left: usize,
+}
+
+impl<'a> Scan<'a> {
+    pub fn new(archive: &'a Archive, marks: &'a [Mark], range: Range<u64>, order: Order) -> Self {
+        Self {
+            archive,
+            marks,
+            range,
+            order,
+            fetched: VecDeque::new(),
+            messages_left: MESSAGES_MAX,
+            bytes_left: BYTES_MAX,
+        }
+    }
+
+    /// Limits the number of further messages to read.
+    pub fn limit(&mut self, messages: usize) {
+        self.messages_left = messages;
+    }
+
+    /// Whether the scan has stopped at a limit and not at the end of its range.
+    pub fn is_exhausted(&self) -> bool {
+        self.messages_left == 0 || self.bytes_left == 0
+    }
+
+    pub fn read(&mut self) -> io::Result<Option<Found>> {
+        while !self.is_exhausted() {
+            if self.fetched.is_empty() {
+                self.fetch()?;
+            }
+            let Some(number) = self.fetched.pop_front() else {
+                break;
+            };
+            self.messages_left -= 1;
+            if let Some(found) = self.archive.get(number)? {
+                let bytes = found.archived.message.stanza.len();
+                self.bytes_left = self.bytes_left.saturating_sub(bytes);
+                return Ok(Some(found));
+            }
+        }
+        Ok(None)
+    }
+
+    fn fetch(&mut self) -> io::Result<()> {
+        let (index, mut numbers) = (&self.archive.index, Vec::new());
+        for mark in self.marks {
+            numbers.extend(index.find(*mark, self.range.clone(), self.order, STEP)?);
+        }
+        numbers.sort_unstable();
+        numbers.dedup();
+        if self.order == Order::Descending {
+            numbers.reverse();
+        }
+        // Beyond one batch, an index key may have numbers that are not fetched yet.
+        numbers.truncate(STEP);
+        match (numbers.last(), self.order) {
+            (Some(last), Order::Ascending) => self.range.start = last + 1,
+            (Some(last), Order::Descending) => self.range.end = *last,
+            (None, _) => {}
+        }
+        self.fetched = numbers.into();
+        Ok(())
+    }
+}

@@ -1,0 +1,178 @@
+//! Cursors: where a page ended, and which snapshot it came from.
+
+use std::sync::Arc;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hearth_state::State;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+
+use super::field::FieldValue;
+use super::sort::{RowOrder, SortKey};
+use crate::Service;
+
+/// Longer row keys and sort keys are abbreviated to this many bytes and a hash.
+const ROW_KEY_MAX: usize = 128;
+const SORT_KEY_MAX: usize = 256;
+
+/// How a list is sorted, and what its cursors hold. All pages of a list use the same version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CursorVersion {
+    /// Nodes of store format 2 only know this one: texts are in code point order, and the cursor
+    /// holds the whole sort value.
+    V1,
+    /// Texts ignore case and accents first, and the cursor has a bounded length.
+    V2,
+}
+
+impl CursorVersion {
+    /// The version for a page of this state. Any node must be able to serve the next page, so
+    /// version 2 waits until all of them are upgraded.
+    pub fn of(state: &State, cursor: Option<&Cursor>, is_sorted: bool) -> Self {
+        let is_v2 = match cursor {
+            Some(cursor) if is_sorted => cursor.sort_key.is_some(),
+            _ => state.nodes.format() >= 3,
+        };
+        if is_v2 { Self::V2 } else { Self::V1 }
+    }
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Cursor {
+    /// The epoch and log index of the snapshot.
+    life: String,
+    index: u64,
+    /// The key of the last row, or a prefix of it if there is a hash.
+    pub key: String,
+    /// Version 1: the sort value of the last row.
+    value: Value,
+    /// Version 2: the sort key of the last row in Base64, or a prefix of it if there is a hash.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sort_key: Option<String>,
+    /// Identifies the last row if its key or sort key is abbreviated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    hash: Option<String>,
+    /// A digest of the other parameters, which must not change between pages.
+    pub digest: String,
+}
+
+impl Cursor {
+    /// After the row with this key, in a list that is in its default order.
+    pub fn after_key(key: &str, version: CursorVersion) -> Self {
+        let is_abbreviated = version == CursorVersion::V2 && key.len() > ROW_KEY_MAX;
+        Self {
+            key: if is_abbreviated { prefix(key) } else { key }.to_owned(),
+            hash: is_abbreviated.then(|| hash(key.as_bytes())),
+            ..Self::default()
+        }
+    }
+
+    /// After the row with this sort key.
+    pub fn after_sort_key(sort_key: &SortKey, order: &RowOrder) -> Self {
+        Self::sorted(sort_key, order, SORT_KEY_MAX)
+    }
+
+    /// As [`Self::after_sort_key`], but never abbreviated.
+    pub fn after_whole_sort_key(sort_key: &SortKey, order: &RowOrder) -> Self {
+        Self::sorted(sort_key, order, usize::MAX)
+    }
+
+    fn sorted(sort_key: &SortKey, order: &RowOrder, max_len: usize) -> Self {
+        let key = String::from_utf8_lossy(sort_key.split().1);
+        let bytes = sort_key.as_bytes();
+        match order.version {
+            CursorVersion::V1 => Self {
+                key: key.into_owned(),
+                value: order.decode(sort_key),
+                ..Self::default()
+            },
+            CursorVersion::V2 => Self {
+                key: prefix(&key).to_owned(),
+                sort_key: Some(URL_SAFE_NO_PAD.encode(bytes.get(..max_len).unwrap_or(bytes))),
+                hash: (bytes.len() > max_len).then(|| hash(bytes)),
+                ..Self::default()
+            },
+        }
+    }
+
+    /// `None` if the text is not a cursor.
+    pub fn read(token: &str) -> Option<Self> {
+        let bytes = URL_SAFE_NO_PAD.decode(token).ok()?;
+        let cursor: Self = serde_json::from_slice(&bytes).ok()?;
+        let mut sort_key = cursor.sort_key.iter();
+        let is_valid = sort_key.all(|key| URL_SAFE_NO_PAD.decode(key).is_ok());
+        is_valid.then_some(cursor)
+    }
+
+    /// Whether the exact position is only known once the last row has been found again.
+    pub fn is_abbreviated(&self) -> bool {
+        self.hash.is_some()
+    }
+
+    /// Whether this is the key of the last row, in a list that is in its default order.
+    pub fn is_at_key(&self, key: &str) -> bool {
+        match self.hash {
+            Some(_) => self.abbreviates(key.as_bytes(), key.as_bytes()),
+            None => key == self.key,
+        }
+    }
+
+    /// Whether this cursor is an abbreviation of the row with this key and sort key.
+    pub fn abbreviates(&self, row_key: &[u8], sort_key: &[u8]) -> bool {
+        let is_same = |own: &String| *own == hash(sort_key);
+        row_key.starts_with(self.key.as_bytes()) && self.hash.as_ref().is_some_and(is_same)
+    }
+
+    /// The sort key of the last row. An abbreviated cursor gives a prefix of it, so continuing from
+    /// there can repeat rows but never skips one.
+    pub fn lower_bound(&self, order: &RowOrder) -> Vec<u8> {
+        if let Some(sort_key) = &self.sort_key {
+            return URL_SAFE_NO_PAD.decode(sort_key).unwrap_or_default();
+        }
+        let mut sort_key = SortKey::default();
+        let value = FieldValue::from_json(&self.value, None);
+        order.encode(&value, &self.key, &mut sort_key);
+        sort_key.bytes
+    }
+}
+
+fn prefix(key: &str) -> &str {
+    let mut ends = (0..=ROW_KEY_MAX).rev();
+    ends.find_map(|end| key.get(..end)).unwrap_or_default()
+}
+
+fn hash(bytes: &[u8]) -> String {
+    URL_SAFE_NO_PAD.encode(&Sha256::digest(bytes)[..12])
+}
+
+impl Service {
+    /// The token that continues a list in the snapshot of this log index.
+    pub fn cursor_token(&self, index: u64, position: Cursor, digest: &str) -> String {
+        let cursor = Cursor {
+            life: self.position(0).life.to_string(),
+            index,
+            digest: digest.to_owned(),
+            ..position
+        };
+        URL_SAFE_NO_PAD.encode(serde_json::to_vec(&cursor).unwrap_or_default())
+    }
+
+    /// The snapshot of the previous page, if this node still has it. Reading it keeps it pinned.
+    pub fn snapshot_of(&self, cursor: &Cursor) -> Option<Arc<State>> {
+        let is_known = cursor.life == self.position(0).life.to_string();
+        let cluster = &self.parts.cluster;
+        is_known.then(|| cluster.moment(cursor.index)).flatten()
+    }
+
+    /// Pins a snapshot on every node, for a list with more than one page. It is `newest` or a later
+    /// state. `None` if the Raft log is unavailable.
+    pub async fn pin_snapshot(&self, newest: &State) -> Option<Arc<State>> {
+        let cluster = &self.parts.cluster;
+        match cluster.recent_moment(newest.index) {
+            Some(snapshot) => Some(snapshot),
+            None => cluster.new_moment().await,
+        }
+    }
+}

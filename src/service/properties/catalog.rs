@@ -1,0 +1,315 @@
+//! Declares every system property that Hearth acts on: its key, type, default and valid range.
+//!
+//! A declaration is all that a new property needs. Writes are validated against it, the API and the
+//! console take the default and the description from it, and code reads `NAME.get(state)`.
+
+use hearth_base::secrets::{DEFAULT_ITERATIONS, ITERATIONS};
+use hearth_state::properties as stored;
+use hearth_state::quotas::Quota;
+
+use super::checks;
+use super::ldap;
+use super::property::{AnyProperty, Property};
+use super::types::{Choice, Flag, Integer, List, OptionalFlag, Text};
+
+/// Each entry is a doc comment, which the console shows, and `NAME: Type = key, type;`. Options of
+/// [`Property`] can follow the type.
+macro_rules! properties {
+    ($($(#[doc = $doc:literal])+ $name:ident: $type:ty = $key:expr, $value:expr $(, $option:ident)*;)+) => {
+        $(
+            $(#[doc = $doc])+
+            pub static $name: Property<$type> =
+                Property::new($key, concat!($($doc),+), $value)$(.$option())*;
+        )+
+
+        /// All declared properties.
+        pub static ALL: &[&dyn AnyProperty] = &[$(&$name),+];
+    };
+}
+
+/// The kinds of credentials that the REST API accepts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuthKinds {
+    Both,
+    Basic,
+    Secret,
+    /// The stored value is invalid.
+    None,
+}
+
+/// A limit on a number of items. Zero allows none.
+pub const fn max_count(default: u32) -> Integer<u32> {
+    Integer::new(default, 0..=u32::MAX).clamped()
+}
+
+/// A limit in bytes. Zero allows none.
+pub const fn max_bytes(default: u64) -> Integer<u64> {
+    Integer::new(default, 0..=i64::MAX.unsigned_abs()).clamped()
+}
+
+/// A number for which -1 means "no limit" or "never".
+pub const fn or_unlimited(default: i64) -> Integer<i64> {
+    Integer::new(default, -1..=i64::MAX).clamped()
+}
+
+/// A retention period of at most 100 years. Zero means forever.
+const fn days(default: u32) -> Integer<u32> {
+    Integer::new(default, 0..=36_500).clamped()
+}
+
+const USERS_AND_GROUPS: List = List::new("", checks::user_or_group_jid);
+const LDAP_FILTER: Text = Text::OPTIONAL.checked(ldap::filter).fail_closed();
+
+const fn ldap_attribute(default: &'static str) -> Text {
+    Text::new(default).checked(ldap::attribute).fail_closed()
+}
+
+properties! {
+    /// The XMPP domain, which is set at the first start and is read-only.
+    DOMAIN: Text = "xmpp.domain", Text::OPTIONAL.checked(checks::domain), listed;
+
+    // Administration and the REST API
+
+    /// The JIDs of the administrators; if empty, the account admin is the only one.
+    ADMINS: List = stored::ADMINS, List::new("", checks::user_jid), listed;
+    // COMPAT(openfire): the API lists Openfire's default, but only a stored value grants
+    // permissions.
+    /// A group whose members are administrators. It takes effect only once it is set.
+    ADMIN_GROUP: Text = stored::ADMIN_GROUP, Text::new("openfire-administrators"), listed;
+    /// Whether the REST API is enabled.
+    API_ENABLED: Flag = "plugin.restapi.enabled", Flag::new(false);
+    /// Restricts the REST API to one kind of credentials: basic or secret.
+    API_AUTH: Choice<AuthKinds> = "plugin.restapi.httpAuth", Choice {
+        options: &[("basic", AuthKinds::Basic), ("secret", AuthKinds::Secret)],
+        default: AuthKinds::Both,
+        fallback: AuthKinds::None,
+    };
+    /// The shared secret of the REST API; a random one replaces a blank or deleted value.
+    API_SECRET: Text = "plugin.restapi.secret", Text::OPTIONAL;
+    /// The IP addresses and ranges that may call the REST API; if empty, all may.
+    API_ALLOWED_IPS: List = "plugin.restapi.allowedIPs", List::new("", checks::ip_range);
+    /// Whether creating a room also creates its chat service.
+    API_CREATE_SERVICES: Flag = "plugin.restapi.muc.create-missing-services.enabled", Flag::new(true).or_default();
+    /// Whether the User Service is enabled; if unset, the configuration file decides.
+    USER_SERVICE_ENABLED: OptionalFlag = "plugin.userservice.enabled", OptionalFlag;
+    /// Days to keep audit log entries; 0 keeps them forever.
+    AUDIT_DAYS: Integer<u32> = "securityAudit.daystolive", days(0);
+    /// Days to keep entries of the change feed; -1 is unlimited.
+    FEED_DAYS: Integer<i64> = "hearth.changes.days", or_unlimited(7);
+    /// The maximum number of entries in the change feed; -1 is unlimited.
+    FEED_ENTRIES: Integer<i64> = "hearth.changes.entries", or_unlimited(10_000_000);
+
+    // Accounts and authentication
+
+    /// Whether clients can register and remove accounts (XEP-0077).
+    REGISTRATION: Flag = "register.inband", Flag::new(false);
+    /// Whether clients can change their passwords.
+    PASSWORD_CHANGE: Flag = "register.password", Flag::new(false);
+    /// The minimum length of a new password.
+    PASSWORD_MIN_LENGTH: Integer<u16> = "user.credentials.minLength", Integer::new(1, 1..=128);
+    /// The SCRAM iteration count for new passwords.
+    SCRAM_ITERATIONS: Integer<u32> = "sasl.scram-sha-1.iteration-count", Integer::new(DEFAULT_ITERATIONS, ITERATIONS), listed;
+    /// When to offer SCRAM-SHA-256 to clients that do not name their account: always, or auto (once
+    /// every account has credentials for it).
+    SCRAM_SHA_256_ALWAYS: Choice<bool> = "sasl.scram-sha-256", Choice {
+        options: &[("auto", false), ("always", true)],
+        default: false,
+        fallback: false,
+    };
+    /// Whether to offer the SCRAM -PLUS mechanisms; disable this if a proxy terminates TLS.
+    CHANNEL_BINDING: Flag = "sasl.channel-binding", Flag::new(true);
+    /// Days for which a login token is valid (XEP-0484); 0 disables tokens.
+    TOKEN_DAYS: Integer<i64> = "sasl.token-days", Integer::new(30, 0..=3650);
+    /// Whether new accounts receive a welcome message.
+    WELCOME_ENABLED: Flag = stored::WELCOME_ENABLED, Flag::new(false);
+    /// The text of the welcome message.
+    WELCOME_MESSAGE: Text = stored::WELCOME, Text::OPTIONAL;
+    /// Whether users receive a message of the day when they log in.
+    MOTD_ENABLED: Flag = "plugin.motd.enabled", Flag::new(false);
+    /// The subject of the message of the day.
+    MOTD_SUBJECT: Text = "plugin.motd.subject", Text::new("Message of the Day");
+    /// The text of the message of the day.
+    MOTD_MESSAGE: Text = "plugin.motd.message", Text::OPTIONAL;
+
+    // Client sessions
+
+    /// Milliseconds of silence after which a client is disconnected; -1 or 0 is never.
+    CLIENT_IDLE: Integer<i64> = "xmpp.client.idle", or_unlimited(360_000), listed;
+    /// With -1, binding a resource that is in use fails; otherwise it replaces the old session.
+    CONFLICT_LIMIT: Integer<i64> = "xmpp.session.conflict-limit", Integer::new(0, -1..=i64::MAX), listed;
+    /// Milliseconds for which a disconnected session can be resumed (XEP-0198); 0 disables resumption.
+    DETACH_TIMEOUT: Integer<u64> = "xmpp.session.detach.timeout", Integer::new(300_000, 0..=86_400_000);
+    /// Whether to offer client state indication (XEP-0352).
+    CSI_ENABLED: Flag = "xmpp.client.csi.enabled", Flag::new(true), listed;
+    /// The maximum number of stanzas held for an inactive client; values above 1000 mean 1000.
+    CSI_CAPACITY: Integer<u32> = "xmpp.client.csi.delay.queue.capacity", max_count(500), listed;
+    /// Milliseconds for which stanzas are held for an inactive client.
+    CSI_MAX_DELAY: Integer<u32> = "xmpp.client.csi.delay.max-duration", Integer::new(600_000, 0..=u32::MAX).clamped(), listed;
+
+    // Multi-user chat and search
+
+    /// Whether room creation is restricted; as in Openfire, true means that not everyone may create rooms.
+    MUC_CREATION_RESTRICTED: Flag = "xmpp.muc.create.anyone", Flag::new(false);
+    /// The JIDs of users and groups that may create rooms when creation is restricted.
+    MUC_CREATORS: List = stored::MUC_CREATORS, USERS_AND_GROUPS;
+    /// Whether every local user may create rooms when creation is restricted.
+    MUC_ALL_REGISTERED: Flag = "xmpp.muc.create.all-registered", Flag::new(false);
+    /// The JIDs of users and groups that may always create rooms.
+    MUC_SYSADMINS: List = stored::MUC_SYSADMINS, USERS_AND_GROUPS;
+    /// Whether the name of a destroyed room is blocked from reuse.
+    MUC_RETIRE: Flag = "xmpp.muc.room.retireOnDeletion", Flag::new(false);
+    /// Whether rooms can have vCards.
+    MUC_VCARDS: Flag = "xmpp.muc.vcard.enabled", Flag::new(true), listed;
+    /// Whether clients can search for rooms (XEP-0433).
+    MUC_SEARCH: Flag = "xmpp.muc.extendedchannelsearch.enabled", Flag::new(true), listed;
+    /// Whether clients can search for users (XEP-0055).
+    SEARCH_ENABLED: Flag = "plugin.search.serviceEnabled", Flag::new(true);
+    /// The subdomain of the user search service.
+    SEARCH_SUBDOMAIN: Text = "plugin.search.serviceName", Text::new("search").checked(checks::subdomain).fail_closed();
+    /// Whether users find only those with whom they share a group.
+    SEARCH_GROUP_ONLY: Flag = "plugin.search.groupOnly", Flag::new(false);
+    /// The fields that user search neither matches nor returns: Username, Name, Email.
+    SEARCH_EXCLUDED: List = "plugin.search.excludedFields", List::new("Email", checks::search_field);
+
+    // Publish-subscribe
+
+    /// Whether to offer the personal eventing protocol (PEP, XEP-0163).
+    PEP_ENABLED: Flag = "xmpp.pep.enabled", Flag::new(true), listed;
+    /// The maximum number of PEP nodes per account.
+    PEP_MAX_NODES: Integer<u32> = "xmpp.pep.nodes.max", max_count(1000);
+    /// The maximum total size of an account's PEP payloads, in bytes.
+    PEP_MAX_BYTES: Integer<u64> = "xmpp.pep.bytes.max", max_bytes(32 << 20);
+    /// Whether to offer the pubsub service (XEP-0060).
+    PUBSUB_ENABLED: Flag = "xmpp.pubsub.enabled", Flag::new(true);
+    /// Whether everyone may create pubsub nodes.
+    PUBSUB_ANYONE_CREATES: Flag = "xmpp.pubsub.create.anyone", Flag::new(true), listed;
+    /// The JIDs of users and groups that may create pubsub nodes when not everyone may.
+    PUBSUB_CREATORS: List = stored::PUBSUB_CREATORS, USERS_AND_GROUPS, listed;
+    /// The JIDs of users and groups that administer all nodes of the pubsub service.
+    PUBSUB_SYSADMINS: List = stored::PUBSUB_SYSADMINS, USERS_AND_GROUPS, listed;
+    /// The maximum number of nodes of the pubsub service.
+    PUBSUB_MAX_NODES: Integer<u32> = "xmpp.pubsub.nodes.max", max_count(100_000);
+    /// The maximum number of items per pubsub or PEP node.
+    PUBSUB_MAX_ITEMS: Integer<u32> = "xmpp.pubsub.items.max", max_count(1000);
+    /// The maximum payload of a pubsub or PEP item, in bytes.
+    PUBSUB_MAX_PAYLOAD: Integer<u32> = "xmpp.pubsub.payload.max", max_count(192 << 10);
+    /// The maximum number of subscribers per pubsub or PEP node.
+    PUBSUB_MAX_SUBSCRIBERS: Integer<u32> = "xmpp.pubsub.subscribers.max", max_count(10_000);
+
+    // File upload and calls
+
+    /// Whether to offer HTTP file upload (XEP-0363).
+    UPLOAD_ENABLED: Flag = "xmpp.upload.enabled", Flag::new(true);
+    /// The base URL of uploaded files; if empty, the domain with the node's upload port.
+    UPLOAD_URL: Text = "xmpp.upload.url", Text::OPTIONAL.checked(checks::https_url);
+    /// The maximum size of an uploaded file, in bytes.
+    UPLOAD_MAX_FILE: Integer<u64> = "xmpp.upload.file.max", max_bytes(50 << 20);
+    /// The maximum number of bytes that a user can upload per day.
+    UPLOAD_MAX_PER_DAY: Integer<u64> = "xmpp.upload.day.max", max_bytes(500 << 20);
+    /// The maximum total size of all uploaded files, in bytes.
+    UPLOAD_MAX_TOTAL: Integer<u64> = "xmpp.upload.total.max", max_bytes(10 << 30);
+    /// Days to keep uploaded files; 0 keeps them forever.
+    UPLOAD_DAYS: Integer<u32> = "xmpp.upload.days", days(365);
+    /// The URIs of STUN and TURN servers for calls, such as turn:relay.example.org:3478.
+    RELAY_SERVERS: List = "xmpp.relay.servers", List::new("", checks::relay_uri);
+    /// The secret shared with the TURN servers (static-auth-secret in coturn).
+    RELAY_SECRET: Text = "xmpp.relay.secret", Text::OPTIONAL;
+
+    // Contact addresses (XEP-0157)
+
+    /// The contact URIs for abuse reports, which clients can discover.
+    CONTACT_ABUSE: List = "xmpp.contact.abuse", List::new("", checks::uri);
+    /// The contact URIs of the administrators, which clients can discover.
+    CONTACT_ADMIN: List = "xmpp.contact.admin", List::new("", checks::uri);
+    /// The contact URIs for feedback, which clients can discover.
+    CONTACT_FEEDBACK: List = "xmpp.contact.feedback", List::new("", checks::uri);
+    /// The contact URIs for sales and marketing, which clients can discover.
+    CONTACT_SALES: List = "xmpp.contact.sales", List::new("", checks::uri);
+    /// The contact URIs for security reports, which clients can discover.
+    CONTACT_SECURITY: List = "xmpp.contact.security", List::new("", checks::uri);
+    /// The contact URIs of the service status page, which clients can discover.
+    CONTACT_STATUS: List = "xmpp.contact.status", List::new("", checks::uri);
+    /// The contact URIs for user support, which clients can discover.
+    CONTACT_SUPPORT: List = "xmpp.contact.support", List::new("", checks::uri);
+
+    // LDAP directory
+
+    /// The LDAP servers, separated by commas or spaces, each with an optional port; if empty, no
+    /// directory is used.
+    LDAP_HOST: Text = stored::DIRECTORY, Text::OPTIONAL, trimmed;
+    /// The port of the LDAP servers; if unset, 636 for TLS and 389 otherwise.
+    LDAP_PORT: Text = "ldap.port", Text::OPTIONAL.checked(ldap::port).fail_closed(), trimmed;
+    /// Whether to use TLS from the first byte; this is the default unless ldap.startTlsEnabled is true.
+    LDAP_TLS: OptionalFlag = "ldap.sslEnabled", OptionalFlag, trimmed;
+    /// Whether to use StartTLS.
+    LDAP_START_TLS: Flag = "ldap.startTlsEnabled", Flag::new(false), trimmed;
+    /// Milliseconds to wait for a connection to an LDAP server; -1 or 0 means the default.
+    LDAP_CONNECT_TIMEOUT: Integer<i64> = "ldap.connectionTimeout", Integer::new(4000, -1..=60_000), trimmed;
+    /// Milliseconds to wait for a response of an LDAP server; -1 or 0 means the default.
+    LDAP_READ_TIMEOUT: Integer<i64> = "ldap.readTimeout", Integer::new(10_000, -1..=60_000), trimmed;
+    /// The page size of LDAP searches; -1 or 0 means 500.
+    LDAP_PAGE_SIZE: Integer<i64> = "ldap.pagedResultsSize", Integer::new(-1, -1..=5000), trimmed, listed;
+    /// The base DN of users and groups.
+    LDAP_BASE_DN: Text = "ldap.baseDN", Text::OPTIONAL, trimmed;
+    /// A second base DN of users and groups.
+    LDAP_ALTERNATE_BASE_DN: Text = "ldap.alternateBaseDN", Text::OPTIONAL, trimmed;
+    /// The DN that Hearth binds as; it needs read access only.
+    LDAP_ADMIN_DN: Text = "ldap.adminDN", Text::OPTIONAL, trimmed;
+    /// The password of ldap.adminDN.
+    LDAP_ADMIN_PASSWORD: Text = "ldap.adminPassword", Text::OPTIONAL, trimmed;
+    /// Whether to search the whole subtree of the base DN, rather than one level.
+    LDAP_SUBTREE: Flag = "ldap.subTreeSearch", Flag::new(true), trimmed;
+    /// The filter that selects users, such as (objectClass=organizationalPerson).
+    LDAP_USER_FILTER: Text = "ldap.searchFilter", LDAP_FILTER, trimmed;
+    /// The attribute with the username: sAMAccountName in Active Directory.
+    LDAP_USERNAME: Text = "ldap.usernameField", ldap_attribute("uid"), trimmed;
+    /// The attributes with the permanent id of an entry, separated by commas; an empty value identifies entries by name.
+    LDAP_ID: Text = "ldap.idField", Text::new("objectGUID,entryUUID,nsUniqueId");
+    /// A suffix that usernames have in the directory but not in Hearth.
+    LDAP_USERNAME_SUFFIX: Text = "ldap.usernameSuffix", Text::OPTIONAL, trimmed;
+    /// The attribute with the full name, or a template such as {givenName} {sn}.
+    LDAP_NAME: Text = "ldap.nameField", Text::new("cn"), trimmed;
+    /// The attribute with the email address.
+    LDAP_EMAIL: Text = "ldap.emailField", ldap_attribute("mail"), trimmed;
+    /// A vCard template with attribute names in braces; if unset, users edit their own vCards.
+    LDAP_VCARD: Text = "ldap.vcard-mapping", Text::OPTIONAL.checked(ldap::vcard).fail_closed(), trimmed;
+    /// The filter that selects groups, such as (objectClass=group).
+    LDAP_GROUP_FILTER: Text = "ldap.groupSearchFilter", LDAP_FILTER, trimmed;
+    /// The attribute with the name of a group; an empty value disables group sync.
+    LDAP_GROUP_NAME: Text = "ldap.groupNameField", ldap_attribute("cn");
+    /// The attribute with the members of a group.
+    LDAP_GROUP_MEMBER: Text = "ldap.groupMemberField", ldap_attribute("member"), trimmed;
+    /// The attribute with the description of a group.
+    LDAP_GROUP_DESCRIPTION: Text = "ldap.groupDescriptionField", ldap_attribute("description"), trimmed;
+    /// Whether groups list usernames rather than DNs.
+    LDAP_POSIX_MODE: Flag = "ldap.posixMode", Flag::new(false), trimmed;
+    /// Whether members of a nested group also belong to the outer group.
+    LDAP_FLATTEN_GROUPS: Flag = "ldap.flattenNestedGroups", Flag::new(false), trimmed;
+    /// Whether directory users take over local accounts of the same name, except those of administrators.
+    LDAP_ADOPT_ACCOUNTS: Flag = "ldap.adoptAccounts", Flag::new(false), trimmed;
+    /// Minutes between syncs of users and groups.
+    LDAP_SYNC_MINUTES: Integer<u64> = "ldap.renewal.minutes", Integer::new(5, 1..=1440).clamped();
+    /// Hours for which cached credentials are accepted while the directory is down.
+    LDAP_OFFLINE_HOURS: Integer<u32> = "ldap.offline.hours", Integer::new(72, 0..=8760).clamped();
+    /// The percentage of users or groups that one sync may remove without confirmation.
+    LDAP_LEAVERS_PERCENT: Integer<u8> = "ldap.leavers.percent", Integer::new(10, 0..=100).clamped();
+    /// Days until the account of a user who left the directory is deleted; 0 keeps it, locked.
+    LDAP_REMOVAL_DAYS: Integer<u32> = "ldap.removal.days", days(30);
+
+    // Per-account quotas
+
+    /// The most rooms that one account can create; -1 means unlimited.
+    QUOTA_ROOMS: Integer<i64> = Quota::Rooms.property(), or_unlimited(250);
+    /// The most bytes of room settings and affiliations that one account can store; -1 means unlimited.
+    QUOTA_MUC_BYTES: Integer<i64> = Quota::MucBytes.property(), or_unlimited(16 << 20);
+    /// The most nodes that one account can create at the pubsub service; -1 means unlimited.
+    QUOTA_PUBSUB_NODES: Integer<i64> = Quota::PubSubNodes.property(), or_unlimited(1000);
+    /// The most bytes that one account can store in pubsub and PEP nodes; -1 means unlimited.
+    QUOTA_PUBSUB_BYTES: Integer<i64> = Quota::PubSubBytes.property(), or_unlimited(64 << 20);
+    /// The most pubsub affiliations and subscriptions that one account can create; -1 means unlimited.
+    QUOTA_PUBSUB_AFFILIATIONS: Integer<i64> = Quota::PubSubAffiliations.property(), or_unlimited(50_000);
+    /// The most bytes of contacts and pending subscription requests of one account; -1 means unlimited.
+    QUOTA_ROSTER_BYTES: Integer<i64> = Quota::RosterBytes.property(), or_unlimited(16 << 20);
+    /// The most message bytes that one account can send in a day (UTC); -1 means unlimited.
+    QUOTA_MESSAGE_BYTES: Integer<i64> = Quota::MessageBytes.property(), or_unlimited(256 << 20);
+}

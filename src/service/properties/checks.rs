@@ -1,0 +1,69 @@
+//! Syntax checks for text and list properties. Each error says what a valid value looks like.
+
+use hearth_base::addresses::AddressList;
+use hearth_base::jid::{BareJid, Domain};
+use hearth_base::userref::{Reference, reference};
+
+use crate::search::Field;
+use crate::{files, stun_turn};
+
+type Checked = Result<(), &'static str>;
+
+fn require(is_valid: bool, expected: &'static str) -> Checked {
+    is_valid.then_some(()).ok_or(expected)
+}
+
+pub fn domain(text: &str) -> Checked {
+    let is_valid = Domain::parse(text).is_ok();
+    require(is_valid, "a domain name, such as example.org")
+}
+
+pub fn subdomain(text: &str) -> Checked {
+    let is_valid = Domain::parse(&format!("{text}.example.org")).is_ok();
+    require(is_valid, "a subdomain label, such as search")
+}
+
+pub fn user_jid(text: &str) -> Checked {
+    let is_valid = BareJid::parse(text).is_ok_and(|jid| jid.node().is_some());
+    require(is_valid, "the JID of a user, such as ann@example.org")
+}
+
+pub fn user_or_group_jid(text: &str) -> Checked {
+    let is_valid = matches!(reference(text), Ok(Reference::Jid(_) | Reference::Group(_)));
+    require(is_valid, "the JID of a user or a group")
+}
+
+pub fn ip_range(text: &str) -> Checked {
+    let is_valid = AddressList::parse(text).unreadable().is_empty();
+    require(is_valid, "an IP address or a range such as 10.0.0.0/8")
+}
+
+pub fn search_field(text: &str) -> Checked {
+    let mut fields = Field::ALL.into_iter();
+    let is_valid = fields.any(|field| text.eq_ignore_ascii_case(field.as_str()));
+    require(is_valid, "Username, Name or Email")
+}
+
+pub fn https_url(text: &str) -> Checked {
+    require(files::is_url(text), "an address that begins with https://")
+}
+
+pub fn uri(text: &str) -> Checked {
+    let (scheme, rest) = text.split_once(':').unwrap_or_default();
+    let is_scheme = scheme.starts_with(|c: char| c.is_ascii_alphabetic())
+        && scheme
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "+-.".contains(c));
+    let is_rest = !rest.is_empty() && !rest.chars().any(|c| c.is_whitespace() || c.is_control());
+    require(
+        is_scheme && is_rest,
+        "a URI, such as mailto:help@example.org or xmpp:help@example.org",
+    )
+}
+
+pub fn relay_uri(text: &str) -> Checked {
+    require(
+        stun_turn::unreadable(text).is_none(),
+        "the address of a STUN or TURN server, such as turn:relay.example.org:3478",
+    )
+}

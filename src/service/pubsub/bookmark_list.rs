@@ -1,0 +1,204 @@
+//! Converts room bookmarks between PEP items (XEP-0402) and the single list that legacy clients use
+//! (XEP-0048).
+
+use std::collections::BTreeSet;
+
+use hearth_base::document::{Element, write_attribute};
+use hearth_base::jid::BareJid;
+
+/// The root element of the legacy list, and its namespace.
+const LIST: &str = "storage";
+const OLD: &str = "storage:bookmarks";
+const NEW: &str = hearth_state::pubsub::config::BOOKMARKS;
+/// The element that holds extension data added by clients.
+const EXTENSIONS: &str = "extensions";
+
+/// A room, and its bookmark as the payload of an item.
+pub type Bookmark = (BareJid, String);
+
+/// A legacy list, split into room bookmarks and the rest.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct List {
+    pub rooms: Vec<Bookmark>,
+    /// The list without the rooms, if anything is left: URL bookmarks and entries that cannot be
+    /// parsed.
+    pub rest: Option<String>,
+}
+
+/// Whether an element of private storage is the legacy bookmark list.
+pub fn is_list(element: &str) -> bool {
+    Element::parse(element).is_some_and(|root| root.name == LIST && root.namespace == OLD)
+}
+
+/// Whether a PEP node holds the bookmarks.
+pub fn is_node(name: &str) -> bool {
+    name == NEW
+}
+
+/// Extracts the room bookmarks from a legacy list.
+pub fn take(list: &str) -> List {
+    let Some(root) = Element::parse(list).filter(|root| root.name == LIST) else {
+        let rest = Some(list.to_owned());
+        return List {
+            rest,
+            ..List::default()
+        };
+    };
+    let (mut rest, mut rooms) = (list.to_owned(), Vec::<Bookmark>::new());
+    let mut seen = BTreeSet::new();
+    for child in root.children.iter().rev() {
+        if let Some(room) = bookmark(child, list) {
+            rest.replace_range(child.whole.clone(), "");
+            // If a room is listed twice, the last entry wins.
+            if seen.insert(room.0.clone()) {
+                rooms.push(room);
+            }
+        }
+    }
+    rooms.reverse();
+    let left = Element::parse(&rest).map(|root| root.content(&rest).trim().is_empty());
+    let rest = Some(rest).filter(|_| left != Some(true));
+    List { rooms, rest }
+}
+
+/// Converts a `<conference/>` of a legacy list to an item payload.
+fn bookmark(room: &Element, list: &str) -> Option<Bookmark> {
+    let is_room = room.name == "conference" && room.namespace == OLD;
+    let jid = BareJid::parse(room.attribute("jid").filter(|_| is_room)?).ok()?;
+    let mut extensions = String::new();
+    for child in room.children.iter().filter(|child| !is_known(child, OLD)) {
+        if child.namespace == OLD {
+            return None;
+        }
+        extensions.push_str(child.written(list));
+    }
+    let mut payload = String::from("<conference");
+    write_attribute(&mut payload, "xmlns", NEW);
+    write_attributes(&mut payload, room);
+    payload.push('>');
+    write_known(&mut payload, room, list);
+    if !extensions.is_empty() {
+        payload.push_str(&format!("<{EXTENSIONS}>{extensions}</{EXTENSIONS}>"));
+    }
+    payload.push_str("</conference>");
+    // Parsing fails if a namespace prefix was declared on an ancestor.
+    Element::parse(&payload)?;
+    Some((jid, payload))
+}
+
+fn is_known(child: &Element, namespace: &str) -> bool {
+    ["nick", "password"].contains(&child.name.as_str()) && child.namespace == namespace
+}
+
+fn write_attributes(out: &mut String, room: &Element) {
+    let others = room.attributes.iter().filter(|(name, _)| name != "jid");
+    let mut others: Vec<_> = others.collect();
+    others.sort();
+    for (name, value) in others {
+        write_attribute(out, name, value);
+    }
+}
+
+fn write_known(out: &mut String, room: &Element, text: &str) {
+    for child in room
+        .children
+        .iter()
+        .filter(|child| is_known(child, &room.namespace))
+    {
+        let (name, content) = (&child.name, child.content(text));
+        out.push_str(&format!("<{name}>{content}</{name}>"));
+    }
+}
+
+/// Converts an item to a `<conference/>` of a legacy list. `None` if the item is not a bookmark.
+pub fn old_form(room: &str, payload: &str) -> Option<String> {
+    let bookmark = Element::parse(payload)?;
+    let mut text = String::from("<conference");
+    write_attribute(&mut text, "jid", room);
+    write_attributes(&mut text, &bookmark);
+    text.push('>');
+    write_known(&mut text, &bookmark, payload);
+    if let Some(extensions) = bookmark.child(EXTENSIONS) {
+        let others = extensions.children.iter();
+        let others = others.filter(|child| child.namespace != NEW);
+        others.for_each(|child| text.push_str(child.written(payload)));
+    }
+    text.push_str("</conference>");
+    let is_whole = Element::parse(&text).is_some();
+    (bookmark.name == "conference" && bookmark.namespace == NEW && is_whole).then_some(text)
+}
+
+/// Builds the legacy list from the stored remainder and all room bookmarks.
+pub fn put(rest: Option<&str>, rooms: impl IntoIterator<Item = String>) -> String {
+    let stored = rest.and_then(|rest| Some((rest, Element::parse(rest)?)));
+    let stored = stored.as_ref().map(|(rest, root)| root.content(rest));
+    let mut list = format!("<{LIST} xmlns='{OLD}'>{}", stored.unwrap_or_default());
+    list.extend(rooms);
+    list.push_str(&format!("</{LIST}>"));
+    list
+}
+
+/// Merges a bookmark changed by a legacy client with the stored one. Legacy clients are unaware of
+/// extensions, so the stored extensions are kept.
+pub fn merge(new: String, old: &str) -> String {
+    let has_extensions = |text| {
+        Some(
+            Element::parse(text)?
+                .child(EXTENSIONS)?
+                .written(text)
+                .to_owned(),
+        )
+    };
+    match (has_extensions(&new), has_extensions(old)) {
+        (None, Some(extensions)) => new.replace("</conference>", &(extensions + "</conference>")),
+        _ => new,
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    const TEA: &str = "<conference jid='tea@rooms.example' autojoin='1' name='Tea &amp; cake'><nick>Ann</nick><x xmlns='a:b'><y/></x></conference>";
+
+    fn list(inside: &str) -> String {
+        format!("<storage xmlns='storage:bookmarks'>{inside}</storage>")
+    }
+
+    #[test]
+    fn a_list_comes_back_as_it_was() {
+        let taken = take(&list(TEA));
+        assert_eq!(taken.rest, None);
+        let [(jid, payload)] = &taken.rooms[..] else {
+            unreachable!("{taken:?}")
+        };
+        assert!(payload.contains("<extensions><x xmlns='a:b'><y/></x></extensions>"));
+        let old = old_form(jid, payload).unwrap();
+        assert_eq!(take(&put(None, [old])), taken);
+    }
+
+    #[test]
+    fn what_is_no_room_stays_in_the_list() {
+        let others = "<url name='Web' url='http://a.example/'/><conference name='nowhere'/>";
+        let taken = take(&list(&format!("{others}{TEA}{TEA}")));
+        assert_eq!(
+            (taken.rooms.len(), taken.rest.clone()),
+            (1, Some(list(others)))
+        );
+        let shown = put(taken.rest.as_deref(), [TEA.to_owned()]);
+        assert_eq!(shown, list(&format!("{others}{TEA}")));
+        assert_eq!(take("<a").rest.as_deref(), Some("<a"));
+    }
+
+    #[test]
+    fn an_older_client_loses_no_extensions() {
+        let stored = take(&list(TEA)).rooms.remove(0).1;
+        let renamed = "<conference jid='tea@rooms.example' name='Coffee'/>";
+        let new = merge(take(&list(renamed)).rooms.remove(0).1, &stored);
+        assert!(
+            new.contains("name='Coffee'") && new.contains("<x xmlns='a:b'>"),
+            "{new}"
+        );
+    }
+}

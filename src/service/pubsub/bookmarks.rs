@@ -1,0 +1,168 @@
+//! Room bookmarks. They are stored once, in PEP (XEP-0402), and the list that legacy clients keep
+//! in private storage or in a single item is a view of them (XEP-0048, XEP-0049).
+
+use std::collections::BTreeSet;
+
+use hearth_base::jid::Localpart;
+use hearth_state::private::{Command as Private, SplitElement};
+use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::{Address, Change, Item, Revision, Split, digest};
+use hearth_state::{Command, Refusal, State};
+
+use super::{Published, bookmark_list as list, change};
+use crate::{Service, ServiceError};
+
+/// Namespace and name of the list in private storage.
+pub const BOOKMARK_LIST: &str = "storage:bookmarks storage";
+
+/// What a legacy client has seen of the list that it is changing.
+#[derive(Clone, Copy, Debug)]
+pub struct Reader {
+    /// The serial of its session.
+    pub session: u64,
+    /// The number of the newest payload when the client last read the list, if it has read it.
+    pub seen: Option<u64>,
+}
+
+impl Reader {
+    /// Whether the client has seen the current version of an item.
+    fn knows(&self, item: &Item) -> bool {
+        item.session == self.session || self.seen.is_some_and(|seen| item.number <= seen)
+    }
+}
+
+impl Service {
+    /// A user's bookmarks as a legacy list.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails.
+    pub async fn bookmark_list(
+        &self,
+        state: &State,
+        user: &Localpart,
+    ) -> Result<String, ServiceError> {
+        let rooms = self.items_of(state, user, BOOKMARKS).await?;
+        let room = |(item, payload): &Published| list::old_form(&item.id, payload);
+        let rest = state.private.get(user, BOOKMARK_LIST);
+        let rest = rest.map(AsRef::as_ref);
+        Ok(list::put(rest, rooms.iter().filter_map(room)))
+    }
+
+    async fn items_of(
+        &self,
+        state: &State,
+        user: &Localpart,
+        node: &str,
+    ) -> Result<Vec<Published>, ServiceError> {
+        let node = state.pubsub.get(&Address::of_account(user, node));
+        let items = node.map(|node| node.items().to_vec());
+        self.published(items.unwrap_or_default()).await
+    }
+
+    /// Stores the bookmark list of a legacy client. Changes that other clients made since it read
+    /// the list are kept.
+    ///
+    /// # Errors
+    /// There are too many bookmarks, or the cluster is unavailable.
+    pub async fn set_bookmark_list(
+        &self,
+        user: &Localpart,
+        text: &str,
+        reader: Reader,
+    ) -> Result<(), ServiceError> {
+        let state = self.read().await?;
+        let address = Address::of_account(user, BOOKMARKS);
+        let node = state.pubsub.get(&address);
+        let stored = self.items_of(&state, user, BOOKMARKS).await?;
+        let new = list::take(text);
+        let limits = self.pubsub_limits(&address.host);
+        if new.rooms.len() > usize::try_from(limits.items).unwrap_or(usize::MAX) {
+            return Err(Refusal::TooMany("bookmarks".into()).into());
+        }
+        let listed: BTreeSet<&str> = new.rooms.iter().map(|(room, _)| room.as_str()).collect();
+        let is_gone = |(item, _): &&Published| !listed.contains(&*item.id) && reader.knows(item);
+        let gone = stored.iter().filter(is_gone);
+        let mut changes: Vec<Change> = gone
+            .map(|(item, _)| change(node, BOOKMARKS, &item.id, None))
+            .collect();
+        for (room, bookmark) in new.rooms {
+            let old = stored.iter().find(|(item, _)| *item.id == *room);
+            let bookmark = match old {
+                None => bookmark,
+                Some((item, old)) => {
+                    let merged = list::merge(bookmark, old);
+                    let form = |payload| list::old_form(&room, payload);
+                    let is_late = reader.seen.is_some() && !reader.knows(item);
+                    if is_late || form(&merged) == form(old) {
+                        continue;
+                    }
+                    merged
+                }
+            };
+            changes.push(change(node, BOOKMARKS, &room, Some(bookmark)));
+        }
+        let revision = Revision {
+            changes,
+            session: reader.session,
+            settings: Vec::new(),
+            limits,
+        };
+        self.check_revision(&state, user, &revision)?;
+        let command = Private::Split(split(user, new.rest, revision));
+        self.act_alone(Command::Private(command)).await.map(drop)
+    }
+
+    /// Splits a list stored by a legacy client or another server, turning its rooms into items.
+    /// Existing items are newer and are kept.
+    pub(crate) fn split_bookmarks(
+        &self,
+        state: &State,
+        user: &Localpart,
+        stored: &str,
+    ) -> SplitElement {
+        let old = list::take(stored);
+        let address = Address::of_account(user, BOOKMARKS);
+        let node = state.pubsub.get(&address);
+        let is_new = |room: &str| node.is_none_or(|node| node.item(room).is_none());
+        let rooms = old.rooms.into_iter().filter(|(room, _)| is_new(room));
+        let changes = rooms.map(|(room, payload)| change(node, BOOKMARKS, &room, Some(payload)));
+        let revision = Revision {
+            changes: changes.collect(),
+            session: 0,
+            settings: Vec::new(),
+            limits: self.pubsub_limits(&address.host),
+        };
+        split(user, old.rest, revision)
+    }
+
+    /// Migrates the bookmarks that a user stored in format 1 to PEP items.
+    pub(super) async fn move_bookmarks(
+        &self,
+        state: &State,
+        user: &Localpart,
+    ) -> Result<(), ServiceError> {
+        let Some(stored) = state.private.get(user, BOOKMARK_LIST) else {
+            return Ok(());
+        };
+        if list::take(stored).rooms.is_empty() {
+            return Ok(());
+        }
+        let mut split = self.split_bookmarks(state, user, stored);
+        split.element.was = Some(digest(stored));
+        let command = Command::Private(Private::Split(split));
+        self.act_alone(command).await.map(drop)
+    }
+}
+
+/// Pairs the rest of the list with the revision that stores its rooms as items.
+fn split(user: &Localpart, rest: Option<String>, revision: Revision) -> SplitElement {
+    SplitElement {
+        username: user.clone(),
+        key: BOOKMARK_LIST.into(),
+        element: Split {
+            rest: rest.map(Into::into),
+            was: None,
+            revision: revision.into(),
+        },
+    }
+}

@@ -1,0 +1,83 @@
+//! Replaces a user's own vCard with the one from `ldap.vcard-mapping`, and restores it later.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Localpart;
+use hearth_state::State;
+use hearth_state::pubsub::config::AVATAR_DATA;
+use hearth_state::pubsub::{Address, Revision, Setting, Split};
+use hearth_state::users::{Entry, OwnPhoto, Person};
+
+use super::photo::{self, Photo};
+use crate::{Service, ServiceError};
+
+impl Service {
+    /// Fills in what a sync does to the vCard and the avatar of `person`. `mapped` is `None` without a
+    /// mapping. Formats before 3 cannot store the user's own vCard and avatar, so those are
+    /// overwritten.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails.
+    pub(crate) async fn map_vcard(
+        &self,
+        person: &mut Person,
+        mapped: Option<String>,
+    ) -> Result<(), ServiceError> {
+        let (state, user) = (self.local(), &person.username);
+        let can_keep = state.nodes.format() >= 3;
+        let former = state.users.get(user).and_then(|user| user.entry.as_deref());
+        let Some(mapped) = mapped else {
+            let former = former.filter(|former| former.has_vcard && can_keep);
+            person.vcard = former.map(|former| {
+                Arc::new(Split {
+                    rest: former.own_vcard.clone(),
+                    was: None,
+                    revision: self.restore_photo(&state, user, former),
+                })
+            });
+            return Ok(());
+        };
+        let (mut split, photo) = self.split_vcard_of_directory(&state, user, mapped);
+        if can_keep && former.is_none_or(|former| !former.has_vcard) {
+            person.entry.own_vcard = state.vcards.get(user).cloned();
+        }
+        let former_photo = former.and_then(|former| former.photo.as_ref());
+        if can_keep && photo.is_some() && state.vcards.photo(user) != former_photo {
+            person.entry.own_photo = self.own_photo(&state, user).await?;
+        }
+        if let Some(former) = former.filter(|_| photo.is_none()) {
+            split.revision = self.restore_photo(&state, user, former);
+        }
+        (person.vcard, person.entry.photo) = (Some(split.into()), photo);
+        Ok(())
+    }
+
+    async fn own_photo(
+        &self,
+        state: &State,
+        user: &Localpart,
+    ) -> Result<Option<Arc<OwnPhoto>>, ServiceError> {
+        let node = state.pubsub.get(&Address::of_account(user, AVATAR_DATA));
+        let access = node.map(|node| node.config.access);
+        let both = self.avatar(state, user).await?.zip(access);
+        Ok(both.map(|(Photo { kind, data }, access)| Arc::new(OwnPhoto { kind, data, access })))
+    }
+
+    /// Replaces the directory's photo with the user's own, or with none. Any other avatar stays.
+    fn restore_photo(&self, state: &State, user: &Localpart, former: &Entry) -> Arc<Revision> {
+        let shows_former = former.photo.as_ref() == state.vcards.photo(user);
+        let own = former.own_photo.as_deref().filter(|_| shows_former);
+        let vcard = own.and_then(own_photo_vcard).unwrap_or_default();
+        let mut revision = self.split_vcard_of_directory(state, user, vcard).0.revision;
+        if let Some(own) = own {
+            Arc::make_mut(&mut revision).settings = vec![Setting::Access(own.access)];
+        }
+        revision
+    }
+}
+
+/// A vCard that contains only this photo.
+fn own_photo_vcard(own: &OwnPhoto) -> Option<String> {
+    let (kind, data) = (own.kind.clone(), own.data.clone());
+    photo::put(None, Some(&Photo { kind, data }))
+}

@@ -1,0 +1,90 @@
+//! Migrates bookmarks and vCard photos from format 1 to PEP, account by account, once the cluster
+//! writes format 2.
+//!
+//! An account that needs them earlier is migrated on demand: see [`Service::settle`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::jid::Localpart;
+use hearth_base::worker::{Next, Worker};
+use hearth_state::State;
+
+use super::bookmarks::BOOKMARK_LIST;
+use super::is_on;
+use crate::{Service, ServiceError};
+
+/// How often the leader checks whether the cluster writes format 2.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// The number of accounts looked up at a time.
+const TOGETHER: usize = 100;
+
+/// Starts the worker that runs the migration once. A later leader finds nothing left to migrate.
+pub fn start_migration(service: &Arc<Service>) {
+    let worker = Worker::leader_only("pep-migration").every(POLL_INTERVAL);
+    service.spawn_worker(worker, |service| async move {
+        if !is_on(&service.local()) {
+            return Ok(Next::Skipped);
+        }
+        let moved = service.move_all().await?;
+        if moved > 0 {
+            tracing::info!(moved, "migrated bookmarks and vCard photos to PEP");
+        }
+        Ok(Next::Done)
+    });
+}
+
+impl Service {
+    /// Migrates an account's format 1 bookmarks and photo to PEP, unless that is already done.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn settle(&self, user: &Localpart) -> Result<(), ServiceError> {
+        let state = self.local();
+        if !is_on(&state) {
+            return Ok(());
+        }
+        for moved in [
+            self.move_bookmarks(&state, user).await,
+            self.move_photo(&state, user).await,
+        ] {
+            match moved {
+                // The user changed the data in the meantime, or was deleted.
+                Err(ServiceError::Refused(_)) | Ok(()) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+
+    async fn move_all(self: &Arc<Self>) -> Result<usize, ServiceError> {
+        let mut moved = 0;
+        let mut after = String::new();
+        loop {
+            let users = candidates(&self.local(), &after);
+            let Some(last) = users.last() else {
+                return Ok(moved);
+            };
+            last.as_str().clone_into(&mut after);
+            for user in &users {
+                self.settle(user).await?;
+                moved += 1;
+            }
+        }
+    }
+}
+
+/// The next accounts that may have format 1 data.
+fn candidates(state: &State, after: &str) -> Vec<Localpart> {
+    let lists = state.private.all(BOOKMARK_LIST, after);
+    let lists = lists.filter(|(_, list)| list.contains("<conference"));
+    let cards = state.vcards.after(after);
+    let cards = cards.filter(|(_, card)| card.contains("BINVAL>") && !card.contains("<BINVAL></"));
+    let first = lists.map(|(user, _)| user.clone()).take(TOGETHER);
+    let second = cards.map(|(user, _)| user.clone()).take(TOGETHER);
+    let mut users: Vec<Localpart> = first.chain(second).collect();
+    users.sort_unstable();
+    users.dedup();
+    users.truncate(TOGETHER);
+    users
+}

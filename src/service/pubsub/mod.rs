@@ -1,0 +1,139 @@
+//! PubSub and PEP services: reading published items, and removing items and nodes.
+//!
+//! Nodes and items are in the state: see [`PubSub`](crate::state::pubsub::PubSub). Only payloads are
+//! on disk.
+
+pub mod access;
+mod avatars;
+pub mod bookmark_list;
+mod bookmarks;
+pub mod config_form;
+mod limits;
+mod mapped_vcards;
+mod migration;
+pub mod names;
+mod photo;
+mod room_vcards;
+pub mod vcard4;
+
+use std::sync::Arc;
+
+pub use access::shows_avatar;
+pub use bookmarks::{BOOKMARK_LIST, Reader};
+use hearth_state::pubsub::{
+    Address, Change, Command as PubSub, Host, Item, Node, Order, Retraction,
+};
+use hearth_state::{Command, Reply, State, encoding};
+use hearth_store::{LedgerReader, Space};
+pub use migration::start_migration;
+pub use photo::Photo;
+pub use room_vcards::{has_vcards, pictures_of};
+
+use super::{AuditText, Caller, Service, ServiceError};
+
+/// An item and its payload, which is an element as canonical XML or empty.
+pub type Published = (Arc<Item>, Arc<str>);
+
+/// Whether PubSub is available, which requires every node of the cluster to support it.
+pub fn is_on(state: &State) -> bool {
+    state.nodes.format() >= 2
+}
+
+impl Service {
+    /// Executes a user's PubSub command. It is not audited.
+    ///
+    /// # Errors
+    /// A [`Fault`](crate::state::pubsub::Fault) or another refusal, or the cluster is unavailable.
+    pub async fn change_pubsub(&self, command: PubSub) -> Result<Reply, ServiceError> {
+        self.act_alone(Command::PubSub(command)).await
+    }
+
+    /// Reads the payloads of items. Items that were removed in the meantime are omitted.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the disk fails or a payload is damaged.
+    pub async fn published(&self, items: Vec<Arc<Item>>) -> Result<Vec<Published>, ServiceError> {
+        let in_memory = |item: &Arc<Item>| Some((Arc::clone(item), item.payload.clone()?));
+        if let Some(found) = items.iter().map(in_memory).collect() {
+            return Ok(found);
+        }
+        let ledger = Arc::clone(&self.parts.ledgers);
+        let read = move || {
+            let read = |item| read(ledger.as_ref(), item).transpose();
+            items.into_iter().filter_map(read).collect()
+        };
+        let read = tokio::task::spawn_blocking(read).await;
+        read.map_err(ServiceError::internal)?
+    }
+
+    /// Removes a node with everything in it, as an administrator.
+    ///
+    /// # Errors
+    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode), or the cluster is unavailable.
+    pub async fn remove_pubsub_node(
+        &self,
+        caller: &Caller,
+        address: Address,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("removed {}", self.describe(&address)));
+        let command = PubSub::Delete(Order { address, by: None });
+        self.act(caller, text, Command::PubSub(command)).await
+    }
+
+    /// Removes items of a node, as an administrator. Subscribers are notified.
+    ///
+    /// # Errors
+    /// [`Fault::NoNode`](crate::state::pubsub::Fault::NoNode) or
+    /// [`Fault::NoItem`](crate::state::pubsub::Fault::NoItem), or the cluster is unavailable.
+    pub async fn remove_pubsub_items(
+        &self,
+        caller: &Caller,
+        address: Address,
+        ids: Vec<Arc<str>>,
+    ) -> Result<(), ServiceError> {
+        let summary = format!("removed items of {}", self.describe(&address));
+        let text = AuditText::with(summary, [format!("items = {}", ids.join(", "))]);
+        let command = PubSub::Retract(Retraction {
+            address,
+            by: None,
+            ids,
+            notifies: true,
+        });
+        self.act(caller, text, Command::PubSub(command)).await
+    }
+
+    fn describe(&self, address: &Address) -> String {
+        let node = &address.node;
+        match &address.host {
+            Host::Service => format!("the node {node} of the pubsub service"),
+            Host::Account(name) => format!("the node {node} of {name}"),
+            Host::Room(room) => format!("the vCard of the room {}", room.jid()),
+        }
+    }
+}
+
+/// A change to an item, based on the item's current version.
+fn change(node: Option<&Arc<Node>>, name: &str, id: &str, payload: Option<String>) -> Change {
+    Change {
+        node: name.into(),
+        id: id.into(),
+        was: node.and_then(|node| Some(node.item(id)?.number)),
+        payload: payload.map(Into::into),
+    }
+}
+
+/// Reads the payload of an item. Returns `None` if it has been removed. Blocks on disk I/O.
+///
+/// # Errors
+/// [`ServiceError::Internal`] if the disk fails or the payload is damaged.
+pub fn read(ledger: &dyn LedgerReader, item: Arc<Item>) -> Result<Option<Published>, ServiceError> {
+    if let Some(payload) = item.payload.clone() {
+        return Ok(Some((item, payload)));
+    }
+    let stored = ledger.get(Space::Payloads, item.number);
+    let Some(stored) = stored.map_err(ServiceError::internal)? else {
+        return Ok(None);
+    };
+    let payload = encoding::decode(&stored).map_err(ServiceError::internal)?;
+    Ok(Some((item, payload)))
+}

@@ -1,0 +1,246 @@
+//! Extracts the photo from a vCard (XEP-0054) and reinserts it at the same position. The vCard
+//! photo is a view of the user's avatar (XEP-0084).
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use base64::Engine;
+use base64::alphabet;
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use hearth_base::document::Element;
+use hearth_base::xml::{Place, escaped};
+use quick_xml::escape::unescape;
+use sha1::{Digest, Sha1};
+
+/// Some clients omit the padding.
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &alphabet::STANDARD,
+    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
+
+/// The magic numbers of image formats, in Base64.
+const BEGINNINGS: [(&str, &str); 4] = [
+    ("iVBOR", "image/png"),
+    ("/9j/", "image/jpeg"),
+    ("R0lGOD", "image/gif"),
+    ("UklGR", "image/webp"),
+];
+
+/// An image as it is encoded in XML.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Photo {
+    /// The media type, such as `image/png`.
+    pub kind: String,
+    /// In Base64, as the client wrote it.
+    pub data: String,
+}
+
+impl Photo {
+    /// The decoded image. `None` if the data is empty or invalid.
+    pub fn bytes(&self) -> Option<Vec<u8>> {
+        bytes(&self.data)
+    }
+}
+
+fn bytes(data: &str) -> Option<Vec<u8>> {
+    let is_kept = |c: &u8| !c.is_ascii_whitespace();
+    let data: Vec<u8> = data.bytes().filter(is_kept).collect();
+    let bytes = BASE64.decode(data).ok();
+    bytes.filter(|bytes| !bytes.is_empty())
+}
+
+/// The SHA-1 of an image, in lowercase hex.
+pub fn digest(picture: &[u8]) -> String {
+    data_encoding::HEXLOWER.encode(&Sha1::digest(picture))
+}
+
+/// The SHA-1 of each picture in a vCard.
+pub fn digests(vcard: &str) -> Vec<String> {
+    let root = Element::parse(vcard);
+    let photos = root.iter().flat_map(|root| &root.children);
+    let photos = photos.filter(|child| child.name == "PHOTO");
+    let data = photos.filter_map(|photo| Some(photo.child("BINVAL")?.content(vcard)));
+    data.filter_map(bytes)
+        .map(|picture| digest(&picture))
+        .collect()
+}
+
+/// Whether two vCards have the same fields, ignoring the photo.
+pub fn differs_alone(one: &str, other: &str) -> bool {
+    let said = |vcard| {
+        let mut said = Vec::new();
+        note(vcard, &Element::parse(vcard)?, "", &mut said);
+        said.sort_unstable();
+        Some(said)
+    };
+    let one = said(one);
+    one.is_some() && one == said(other)
+}
+
+/// Collects all non-empty text values in an element, each prefixed with its path.
+fn note(vcard: &str, element: &Element, around: &str, said: &mut Vec<String>) {
+    for child in element.children.iter().filter(|one| one.name != "PHOTO") {
+        let name = format!("{around}/{}", child.name);
+        if !child.children.is_empty() {
+            note(vcard, child, &name, said);
+            continue;
+        }
+        let text = child.content(vcard).trim();
+        let text = unescape(text).unwrap_or(Cow::Borrowed(text));
+        if !text.is_empty() {
+            said.push(format!("{name} {text}"));
+        }
+    }
+}
+
+/// The byte ranges of the photo in a vCard: the whole element, its type and its data.
+struct Found {
+    whole: Range<usize>,
+    kind: Option<Range<usize>>,
+    data: Range<usize>,
+}
+
+fn find(vcard: &Element) -> Option<Found> {
+    let photo = vcard.child("PHOTO")?;
+    let data = photo
+        .child("BINVAL")
+        .filter(|data| data.children.is_empty())?;
+    let kind = photo.child("TYPE").and_then(|kind| kind.inside.clone());
+    Some(Found {
+        whole: photo.whole.clone(),
+        kind,
+        data: data.inside.clone()?,
+    })
+}
+
+/// Removes the photo data from a vCard and returns both. `None` if there is no valid photo.
+pub fn take(vcard: &str) -> Option<(String, Photo)> {
+    let found = find(&Element::parse(vcard)?)?;
+    let data = vcard.get(found.data.clone())?;
+    let named = found
+        .kind
+        .and_then(|kind| vcard.get(kind))
+        .unwrap_or_default();
+    let begins = |(start, _): &&(&str, &str)| data.trim_start().starts_with(start);
+    let kind = match named.trim() {
+        "" => BEGINNINGS.iter().find(begins)?.1,
+        named => named,
+    };
+    let photo = Photo {
+        kind: kind.to_owned(),
+        data: data.to_owned(),
+    };
+    photo.bytes()?;
+    let mut rest = vcard.to_owned();
+    rest.replace_range(found.data, "");
+    Some((rest, photo))
+}
+
+/// Inserts the photo where [`take`] removed one, or else at the end of the vCard. Without a photo,
+/// the empty `PHOTO` element is removed.
+pub fn put(vcard: Option<&str>, photo: Option<&Photo>) -> Option<String> {
+    let Some(vcard) = vcard else {
+        let written = write(photo?);
+        return Some(format!("<vCard xmlns='vcard-temp'>{written}</vCard>"));
+    };
+    let mut text = vcard.to_owned();
+    let Some(root) = Element::parse(vcard) else {
+        return Some(text);
+    };
+    match (find(&root), photo) {
+        // A photo that could not be extracted is left as it is.
+        (Some(found), _) if !found.data.is_empty() => {}
+        (Some(found), None) => text.replace_range(found.whole, ""),
+        (Some(found), Some(photo)) => {
+            let kind = found.kind.map(|at| (at, escaped(&photo.kind, Place::Text)));
+            let mut parts: Vec<_> = kind.into_iter().collect();
+            parts.push((found.data, photo.data.clone()));
+            // Replace from the end, so that earlier ranges stay valid.
+            parts.sort_by_key(|(at, _)| std::cmp::Reverse(at.start));
+            for (at, part) in parts {
+                text.replace_range(at, &part);
+            }
+        }
+        (None, Some(photo)) if root.child("PHOTO").is_none() => match root.inside {
+            Some(inside) => text.insert_str(inside.end, &write(photo)),
+            None => {
+                let end = root.whole.end;
+                let rest = format!(">{}</{}>", write(photo), root.tag);
+                text.replace_range(end - "/>".len()..end, &rest);
+            }
+        },
+        (None, _) => {}
+    }
+    Some(text)
+}
+
+fn write(photo: &Photo) -> String {
+    let (kind, data) = (escaped(&photo.kind, Place::Text), &photo.data);
+    format!("<PHOTO xmlns='vcard-temp'><TYPE>{kind}</TYPE><BINVAL>{data}</BINVAL></PHOTO>")
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    const VCARD: &str = "<vCard xmlns=\"vcard-temp\">\n <PHOTO><TYPE>image/png</TYPE><BINVAL>\n iVBO\n Rw0K</BINVAL></PHOTO><FN>Ann</FN></vCard>";
+
+    #[test]
+    fn a_photo_comes_back_exactly_where_it_was() {
+        let (rest, photo) = take(VCARD).unwrap();
+        assert!(!rest.contains("iVBO") && rest.contains("<FN>Ann</FN>"));
+        assert_eq!(photo.bytes().unwrap(), b"\x89PNG\r\n");
+        assert_eq!(put(Some(&rest), Some(&photo)).unwrap(), VCARD);
+        let none = put(Some(&rest), None).unwrap();
+        assert_eq!(none, "<vCard xmlns=\"vcard-temp\">\n <FN>Ann</FN></vCard>");
+        let other = Photo {
+            kind: "image/gif".into(),
+            data: "R0lGODlh".into(),
+        };
+        let changed = put(Some(&rest), Some(&other)).unwrap();
+        assert_eq!(take(&changed).unwrap().1, other);
+    }
+
+    #[test]
+    fn a_photo_finds_a_place_in_every_vcard() {
+        let photo = take(VCARD).unwrap().1;
+        for vcard in [
+            None,
+            Some("<vCard xmlns='vcard-temp'/>"),
+            Some("<v:vCard xmlns:v='vcard-temp'><v:FN>x</v:FN></v:vCard>"),
+        ] {
+            let with = put(vcard, Some(&photo)).unwrap();
+            assert_eq!(take(&with).unwrap().1, photo, "{with}");
+        }
+    }
+
+    #[test]
+    fn clients_write_the_same_person_in_their_own_way() {
+        let own = "<vCard xmlns='vcard-temp'><FN>A &amp; &apos;B&apos;</FN><TEL><WORK/><NUMBER></NUMBER></TEL></vCard>";
+        let same = "<v:vCard xmlns:v='vcard-temp'>\n<v:PHOTO><v:BINVAL>AAAA</v:BINVAL></v:PHOTO><v:FN>A &#38; 'B'</v:FN></v:vCard>";
+        assert!(differs_alone(own, same));
+        for other in [
+            "<vCard xmlns='vcard-temp'/>",
+            "<vCard xmlns='vcard-temp'><FN>A</FN></vCard>",
+            "<vCard",
+        ] {
+            assert!(!differs_alone(own, other), "{other}");
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_read_stays() {
+        for photo in [
+            "",
+            "<PHOTO/>",
+            "<PHOTO><EXTVAL>http://a.example/b.png</EXTVAL></PHOTO>",
+            "<PHOTO><TYPE>image/png</TYPE><BINVAL>no picture!</BINVAL></PHOTO>",
+            "<PHOTO><BINVAL>AAAA</BINVAL></PHOTO>",
+        ] {
+            let vcard = format!("<vCard xmlns='vcard-temp'>{photo}<FN>x</FN></vCard>");
+            assert_eq!(take(&vcard), None, "{photo}");
+            assert_eq!(put(Some(&vcard), None).as_ref(), Some(&vcard));
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Per-account quotas: the limits in effect, and who uses how much.
+//!
+//! The replicated state does the accounting and the enforcement; see [`crate::state::quotas`].
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_state::pubsub::Revision;
+use hearth_state::quotas::{self, Quota, QuotaLimits};
+use hearth_state::{Command, Context, Refusal, State};
+
+use super::properties::catalog;
+use super::{Service, ServiceError};
+
+/// The maximum number of accounts in a list of the largest consumers.
+pub const TOP_MAX: usize = 1000;
+
+/// One account's use of one quota.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Usage {
+    pub account: Localpart,
+    pub used: u64,
+    /// Administrators are metered, but never refused.
+    pub is_exempt: bool,
+}
+
+/// The configured limit; `None` means unlimited.
+pub fn limit(state: &State, quota: Quota) -> Option<u64> {
+    let property = match quota {
+        Quota::Rooms => &catalog::QUOTA_ROOMS,
+        Quota::MucBytes => &catalog::QUOTA_MUC_BYTES,
+        Quota::PubSubNodes => &catalog::QUOTA_PUBSUB_NODES,
+        Quota::PubSubBytes => &catalog::QUOTA_PUBSUB_BYTES,
+        Quota::PubSubAffiliations => &catalog::QUOTA_PUBSUB_AFFILIATIONS,
+        Quota::RosterBytes => &catalog::QUOTA_ROSTER_BYTES,
+        Quota::MessageBytes => &catalog::QUOTA_MESSAGE_BYTES,
+    };
+    u64::try_from(property.get(state)).ok()
+}
+
+/// The limits to put into the log entry of a command.
+pub(super) fn limits_for(state: &State, command: &Command) -> QuotaLimits {
+    let payer = quotas::payer(command);
+    payer.map_or_else(QuotaLimits::default, |(account, quotas)| {
+        limits(state, account, quotas)
+    })
+}
+
+fn limits(state: &State, account: &BareJid, quotas: &[Quota]) -> QuotaLimits {
+    if state.nodes.format() < quotas::FORMAT || state.properties.is_admin(account) {
+        return QuotaLimits::default();
+    }
+    let limited = |quota: &Quota| Some((*quota, limit(state, *quota)?));
+    quotas.iter().filter_map(limited).collect()
+}
+
+/// The `top` accounts that use the most of a quota, largest first and then by name.
+fn rank(state: &State, domain: &Domain, quota: Quota, top: usize) -> Vec<Usage> {
+    let (now, mut largest) = (Timestamp::now(), BinaryHeap::new());
+    for (name, _) in state.users.after(None) {
+        let used = state.quota_usage(&BareJid::new(Some(name), domain), quota, now);
+        if used > 0 {
+            largest.push((Reverse(used), name));
+        }
+        if largest.len() > top {
+            largest.pop();
+        }
+    }
+    let usage = |(Reverse(used), name): (Reverse<u64>, &Localpart)| Usage {
+        account: name.clone(),
+        used,
+        is_exempt: state.properties.is_admin(&BareJid::new(Some(name), domain)),
+    };
+    largest.into_sorted_vec().into_iter().map(usage).collect()
+}
+
+impl Service {
+    pub fn quota_usage(&self, state: &State, account: &Localpart, quota: Quota) -> Usage {
+        let jid = self.jid(account);
+        Usage {
+            account: account.clone(),
+            used: state.quota_usage(&jid, quota, Timestamp::now()),
+            is_exempt: state.properties.is_admin(&jid),
+        }
+    }
+
+    /// The `top` accounts that use the most of a quota, largest first. Accounts that use none of it
+    /// are left out. It visits every account, so it runs on a blocking thread.
+    ///
+    /// # Errors
+    /// [`ServiceError::Internal`] if the node is shutting down.
+    pub async fn largest_consumers(
+        &self,
+        state: &Arc<State>,
+        quota: Quota,
+        top: usize,
+    ) -> Result<Vec<Usage>, ServiceError> {
+        let (state, domain) = (Arc::clone(state), self.domain().clone());
+        let ranked = tokio::task::spawn_blocking(move || rank(&state, &domain, quota, top));
+        ranked.await.map_err(ServiceError::internal)
+    }
+
+    /// The context of an entry that would follow `state`, for checks before a proposal.
+    pub(super) fn next_context(&self, state: &State) -> Context {
+        Context {
+            index: state.index + 1,
+            at: Timestamp::now(),
+            domain: self.domain().clone(),
+            format: state.nodes.format(),
+        }
+    }
+
+    /// Checks the PEP items that a client writes through a legacy protocol: bookmarks in private
+    /// storage, and the photo in a vCard.
+    pub(super) fn check_revision(
+        &self,
+        state: &State,
+        account: &Localpart,
+        revision: &Revision,
+    ) -> Result<(), Refusal> {
+        let (jid, quota) = (self.jid(account), Quota::PubSubBytes);
+        let cx = self.next_context(state);
+        let before = state.quota_usage(&jid, quota, cx.at);
+        let after = state.pubsub.bytes_after(&cx, account, revision);
+        limits(state, &jid, &[quota]).check(quota, before, after)
+    }
+
+    /// Checks that the photo in a vCard fits the quota of the account that sets it over XMPP.
+    ///
+    /// # Errors
+    /// [`Refusal::QuotaExceeded`]
+    pub fn check_vcard_quota(&self, account: &Localpart, vcard: &str) -> Result<(), ServiceError> {
+        let state = self.local();
+        let split = self.split_vcard(&state, account.clone(), Some(vcard.to_owned()));
+        Ok(self.check_revision(&state, account, &split.vcard.revision)?)
+    }
+}

@@ -1,0 +1,64 @@
+//! Room operations for server administrators, who need not own the room.
+
+use hearth_base::jid::Resource;
+use hearth_state::Command;
+use hearth_state::rooms::{Command as Chat, Role, Settings};
+
+use super::names::NamedRoom;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+impl Service {
+    /// Changes the role of occupants. A `role` of `None` kicks them.
+    ///
+    /// # Errors
+    /// The room or an occupant does not exist, an owner cannot have that role, or the cluster is
+    /// unavailable.
+    pub async fn set_roles(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        nicks: Vec<Resource>,
+        role: Option<Role>,
+        reason: Option<Box<str>>,
+    ) -> Result<(), ServiceError> {
+        let address = self.address(caller, room).await?;
+        let who: Vec<&str> = nicks.iter().map(Resource::as_str).collect();
+        let summary = match role {
+            Some(role) => format!("set MUC role to {} in {}", role.as_str(), address.room),
+            None => format!("removed occupants of MUC room {}", address.room),
+        };
+        let why = reason.as_deref().unwrap_or_default();
+        let details = [
+            format!("who = {}", who.join(", ")),
+            format!("reason = {why}"),
+        ];
+        let text = AuditText::with(summary, details);
+        let command = Command::Rooms(Chat::SetRole {
+            address,
+            nicks,
+            role,
+            reason,
+        });
+        self.act(caller, text, command).await
+    }
+
+    /// Changes only the settings of a room.
+    ///
+    /// # Errors
+    /// The room does not exist, or the cluster is unavailable.
+    pub async fn set_room_settings(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        settings: Settings,
+    ) -> Result<(), ServiceError> {
+        let address = self.address(caller, room).await?;
+        let text = AuditText::new(format!("updated MUC room {}", address.room));
+        let command = Command::Rooms(Chat::Configure {
+            address,
+            by: None,
+            settings: Box::new(settings),
+        });
+        self.act(caller, text, command).await
+    }
+}

@@ -1,0 +1,85 @@
+//! Grants and revokes room affiliations: owner, admin, member and outcast.
+
+use hearth_state::Command;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{Command as Chat, Grant};
+
+use super::names::{Named, NamedRoom};
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// How an affiliation is granted.
+#[derive(Clone, Copy, Debug)]
+pub struct GrantOptions {
+    pub affiliation: Affiliation,
+    /// Whether all others lose the affiliation.
+    pub replace: bool,
+    /// Whether to invite those who did not have it before.
+    pub invite: bool,
+}
+
+impl Service {
+    /// Grants an affiliation to users and groups.
+    ///
+    /// # Errors
+    /// Those of `POST /chatrooms/{roomName}/{affiliation}`.
+    pub async fn grant_affiliation(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        options: GrantOptions,
+        names: &[Named<'_>],
+    ) -> Result<(), ServiceError> {
+        let GrantOptions {
+            affiliation,
+            replace,
+            invite,
+        } = options;
+        let parsed = names.iter().map(|name| name.parse(self.domain()));
+        let parsed = parsed.collect::<Result<_, _>>()?;
+        let address = self.address(caller, room).await?;
+        let whom: Vec<String> = names.iter().map(ToString::to_string).collect();
+        let text = AuditText {
+            summary: format!(
+                "set MUC affiliation to {} for {} in {}",
+                affiliation.as_str(),
+                whom.join(", "),
+                address.room
+            ),
+            details: replace.then(|| format!("all {}s", affiliation.as_str())),
+        };
+        let grant = Grant {
+            address,
+            affiliation,
+            names: parsed,
+            replace,
+            invite,
+        };
+        self.act(caller, text, Command::Rooms(Chat::Grant(grant)))
+            .await
+    }
+
+    /// Revokes an affiliation of a user or group.
+    ///
+    /// # Errors
+    /// Those of `DELETE /chatrooms/{roomName}/{affiliation}/{jid}`.
+    pub async fn revoke_affiliation(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        affiliation: Affiliation,
+        whom: Named<'_>,
+    ) -> Result<(), ServiceError> {
+        let name = whom.parse(self.domain())?;
+        let address = self.address(caller, room).await?;
+        let text = AuditText::with(
+            format!("set MUC affiliation to none for {whom} in {}", address.room),
+            format!("was {}", affiliation.as_str()),
+        );
+        let revoke = Chat::Revoke {
+            address,
+            affiliation,
+            name,
+        };
+        self.act(caller, text, Command::Rooms(revoke)).await
+    }
+}

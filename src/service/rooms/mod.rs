@@ -1,0 +1,214 @@
+//! Service operations on multi-user chat (MUC) rooms.
+
+mod administration;
+mod affiliations;
+mod form;
+mod names;
+mod occupants;
+mod permissions;
+pub mod services;
+
+pub use affiliations::GrantOptions;
+use form::TEXT_MAX;
+pub use form::{Affiliates, Form};
+use hearth_base::jid::BareJid;
+use hearth_state::rooms::{Address, Command as Chat, Definition};
+use hearth_state::services::label;
+use hearth_state::{Command, Refusal, Reply, State};
+pub use names::{Named, NamedRoom};
+pub use occupants::{affiliation, start_expiry};
+use services::creates_missing;
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+impl Service {
+    /// Creates a room, or replaces its settings, subject and affiliations.
+    ///
+    /// # Errors
+    /// Those of `POST /chatrooms`.
+    pub async fn put_room(
+        &self,
+        caller: &Caller,
+        service: &str,
+        form: Form,
+        invite: bool,
+    ) -> Result<(), ServiceError> {
+        let state = self.local_for(caller);
+        let definition = self.room_definition(&state, service, form, invite)?;
+        let Address { service, room } = &definition.address;
+        let did = match state.rooms.get(service, room) {
+            Some(_) => "updated",
+            None => "created new",
+        };
+        let text = AuditText::with(format!("{did} MUC room {room}"), details(&definition));
+        let command = Command::Rooms(Chat::Define(Box::new(definition)));
+        self.act(caller, text, command).await
+    }
+
+    /// Creates or replaces many rooms in one log entry. Each room has its own result.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn put_rooms(
+        &self,
+        caller: &Caller,
+        service: &str,
+        forms: Vec<Form>,
+        invite: bool,
+    ) -> Result<Vec<Result<(), ServiceError>>, ServiceError> {
+        let state = self.local_for(caller);
+        let mut definitions = Vec::new();
+        let mut check = |form| {
+            definitions.push(self.room_definition(&state, service, form, invite)?);
+            Ok(())
+        };
+        let checked: Vec<Result<(), Invalid>> = forms.into_iter().map(&mut check).collect();
+        let mut refusals = self.define_each(caller, definitions).await?.into_iter();
+        let outcome = |checked: Result<(), Invalid>| {
+            checked?;
+            match refusals.next().flatten() {
+                Some(refusal) => Err(refusal.into()),
+                None => Ok(()),
+            }
+        };
+        Ok(checked.into_iter().map(outcome).collect())
+    }
+
+    async fn define_each(
+        &self,
+        caller: &Caller,
+        definitions: Vec<Definition>,
+    ) -> Result<Vec<Option<Refusal>>, ServiceError> {
+        if definitions.is_empty() {
+            return Ok(Vec::new());
+        }
+        let rooms = definitions
+            .iter()
+            .map(|definition| &definition.address.room);
+        let names: Vec<String> = rooms.map(ToString::to_string).collect();
+        let summary = format!("created or updated {} MUC rooms", names.len());
+        let text = AuditText::with(summary, names);
+        let command = Command::Rooms(Chat::DefineEach(definitions));
+        match self.act_for_reply(caller, text, command).await? {
+            Reply::Each(refusals) => Ok(refusals),
+            other => Err(ServiceError::Internal(format!(
+                "unexpected reply: {other:?}"
+            ))),
+        }
+    }
+
+    fn room_definition(
+        &self,
+        state: &State,
+        service: &str,
+        form: Form,
+        invite: bool,
+    ) -> Result<Definition, Invalid> {
+        let mut definition =
+            form.check(service, self.domain(), |name| state.groups.contains(name))?;
+        let owner = definition.affiliations.first().map(|entry| &entry.name);
+        definition.permitted = permissions::may_create(state, self.domain(), owner);
+        let name = || label(service, self.domain()).to_owned();
+        definition.service = creates_missing(state).then(name);
+        definition.invite = invite;
+        Ok(definition)
+    }
+
+    /// # Errors
+    /// [`Refusal::ServiceNotFound`], [`Refusal::RoomNotFound`], or the cluster is unavailable.
+    pub async fn destroy_room(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+    ) -> Result<(), ServiceError> {
+        self.replace_room(caller, room, None, None).await
+    }
+
+    /// Destroys a room, and notifies its occupants of the reason and of an alternative room.
+    ///
+    /// # Errors
+    /// As [`Service::destroy_room`].
+    pub async fn replace_room(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        reason: Option<Box<str>>,
+        alternative: Option<BareJid>,
+    ) -> Result<(), ServiceError> {
+        let address = self.address(caller, room).await?;
+        let summary = format!("destroyed MUC room {}", address.room);
+        let (why, to) = (reason.as_deref(), alternative.as_ref().map(BareJid::as_str));
+        let details = [
+            format!("reason = {}", why.unwrap_or_default()),
+            format!("alt jid = {}", to.unwrap_or_default()),
+        ];
+        let text = AuditText::with(summary, details);
+        let retire = permissions::retires(&self.local_for(caller));
+        let command = Command::Rooms(Chat::Destroy {
+            address,
+            retire,
+            by: None,
+            reason,
+            alternative,
+            password: None,
+        });
+        self.act(caller, text, command).await
+    }
+
+    /// Invites users and group members to a room.
+    ///
+    /// # Errors
+    /// Those of `POST /chatrooms/{roomName}/invite`.
+    pub async fn invite(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+        entries: &[String],
+        reason: Option<String>,
+    ) -> Result<(), ServiceError> {
+        let parse = |entry: &String| Named::Any(entry).parse(self.domain());
+        let names: Vec<_> = entries.iter().map(parse).collect::<Result<_, _>>()?;
+        let shown = reason.as_deref().unwrap_or_default();
+        Invalid::if_longer(shown, TEXT_MAX, "reason", room.shown())?;
+        let address = self.address(caller, room).await?;
+        if names.is_empty() {
+            room.find(&*self.read_for(caller).await?)?;
+            return Ok(());
+        }
+        let summary = format!("invited to MUC room {}", address.room);
+        let text = AuditText::with(summary, entries.to_vec());
+        let invite = Chat::Invite {
+            address,
+            names,
+            reason,
+            by: None,
+        };
+        self.act(caller, text, Command::Rooms(invite)).await
+    }
+
+    /// The address of a room, which need not exist. An invalid name yields a not-found error.
+    async fn address(
+        &self,
+        caller: &Caller,
+        room: &NamedRoom<'_>,
+    ) -> Result<Address, ServiceError> {
+        match room.address() {
+            Some(address) => Ok(address),
+            None => Ok(room.find(&*self.read_for(caller).await?)?.0),
+        }
+    }
+}
+
+fn details(definition: &Definition) -> [String; 4] {
+    let settings = &definition.settings;
+    let line = |name: &str, text: &Option<Box<str>>| {
+        let text = text.as_deref().unwrap_or_default();
+        format!("{name} = {text}")
+    };
+    [
+        line("subject", &definition.subject),
+        line("roomdesc", &settings.description),
+        line("roomname", &settings.natural_name),
+        format!("maxusers = {}", settings.max_users),
+    ]
+}

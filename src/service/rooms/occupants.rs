@@ -1,0 +1,236 @@
+//! Room operations by XMPP clients (XEP-0045).
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Jid};
+use hearth_base::worker::{Next, Worker};
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{
+    Address, Change, Command as Chat, Entrant, Password, Registration, Role, Room, Settings,
+    UserOrGroup,
+};
+use hearth_state::{Command, Refusal, State};
+
+use super::permissions;
+use crate::{Service, ServiceError};
+
+/// How long a room is kept for occupants whose node failed, in milliseconds.
+const WAITING: i64 = 10 * 60 * 1000;
+/// How long before the other occupants are notified that such an occupant has left, in
+/// milliseconds.
+const AWAY: i64 = 60 * 1000;
+/// How often the leader checks these two timeouts.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(10);
+/// How many messages the history of a room keeps.
+const HISTORY: u32 = 25;
+/// The default occupant limit of a room created by a client.
+const MAX_USERS: u32 = 30;
+
+/// The initial settings of a room created by a client.
+fn new_room(address: &Address) -> Settings {
+    let name: Box<str> = address.room.as_str().into();
+    Settings {
+        natural_name: Some(name.clone()),
+        description: Some(name),
+        max_users: MAX_USERS,
+        public: true,
+        registration_enabled: true,
+        can_anyone_discover_jid: true,
+        can_change_nickname: true,
+        log_enabled: true,
+        broadcast: Role::ALL.to_vec(),
+        ..Settings::default()
+    }
+}
+
+/// A user's effective affiliation with a room, direct or through a group.
+pub fn affiliation(state: &State, room: &Room, user: &BareJid) -> Option<Affiliation> {
+    let groups: Vec<_> = state.groups.of(user).cloned().collect();
+    room.affiliations.effective(user, &groups)
+}
+
+impl Service {
+    /// Whether the cluster writes at least this format.
+    fn writes(&self, format: u8) -> bool {
+        self.local().nodes.format() >= format
+    }
+
+    /// Enters a room, or changes the occupant's nickname or presence. A missing room is created if
+    /// the user is allowed to create rooms.
+    ///
+    /// # Errors
+    /// The room refuses, a presence update comes from a non-occupant, or the cluster is
+    /// unavailable.
+    pub async fn enter_room(
+        &self,
+        address: Address,
+        mut entrant: Entrant,
+    ) -> Result<(), ServiceError> {
+        let state = self.local();
+        if entrant.is_update {
+            let room = state.rooms.get(&address.service, &address.room);
+            let inside = room.and_then(|room| room.occupant(entrant.serial));
+            inside.ok_or(Refusal::NotAnOccupant)?;
+        } else {
+            let owner = UserOrGroup::Jid(entrant.session.clone());
+            let may_create = permissions::may_create(&state, self.domain(), Some(&owner));
+            entrant.create = may_create.then(|| Box::new(new_room(&address)));
+        }
+        entrant.is_update &= self.writes(2);
+        self.change_room(Chat::Enter { address, entrant }).await
+    }
+
+    /// Leaves a room with an optional parting message. Does nothing if the session is not an
+    /// occupant.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn leave_room(
+        &self,
+        address: Address,
+        serial: u64,
+        farewell: Arc<str>,
+    ) -> Result<(), ServiceError> {
+        if !self.local().rooms.with(&serial).any(|one| *one == address) {
+            return Ok(());
+        }
+        let farewell = Some(farewell).filter(|_| self.writes(2));
+        let leave = Chat::Leave {
+            address,
+            serial,
+            farewell: farewell.unwrap_or_default(),
+        };
+        match self.change_room(leave).await {
+            // The occupant was removed concurrently.
+            Err(ServiceError::Refused(_)) => Ok(()),
+            left => left,
+        }
+    }
+
+    /// Makes a user a member of a room, or asks its admins to do that.
+    ///
+    /// # Errors
+    /// As [`Service::enter_room`].
+    pub async fn register_with_room(&self, registration: Registration) -> Result<(), ServiceError> {
+        self.change_room(Chat::Register(registration)).await
+    }
+
+    /// Changes roles and affiliations on behalf of an occupant or an owner.
+    ///
+    /// # Errors
+    /// The room refuses, or the cluster is unavailable.
+    pub async fn moderate_room(
+        &self,
+        address: Address,
+        by: Jid,
+        serial: u64,
+        changes: Vec<Change>,
+    ) -> Result<(), ServiceError> {
+        self.change_room(Chat::Moderate {
+            address,
+            by,
+            serial,
+            changes,
+        })
+        .await
+    }
+
+    /// Changes the settings on behalf of an owner.
+    ///
+    /// # Errors
+    /// As [`Service::moderate_room`].
+    pub async fn configure_room(
+        &self,
+        address: Address,
+        by: BareJid,
+        settings: Settings,
+    ) -> Result<(), ServiceError> {
+        let settings = Box::new(settings);
+        self.change_room(Chat::Configure {
+            address,
+            by: Some(by),
+            settings,
+        })
+        .await
+    }
+
+    /// Destroys a room on behalf of an owner, who may name an alternative room and its password.
+    ///
+    /// # Errors
+    /// As [`Service::moderate_room`].
+    pub async fn end_own_room(
+        &self,
+        address: Address,
+        by: BareJid,
+        reason: Option<Box<str>>,
+        (alternative, password): (Option<BareJid>, Option<Password>),
+    ) -> Result<(), ServiceError> {
+        self.change_room(Chat::Destroy {
+            address,
+            retire: permissions::retires(&self.local()),
+            by: Some(by),
+            reason,
+            alternative,
+            password: password.filter(|_| self.writes(2)),
+        })
+        .await
+    }
+
+    /// Invites users on behalf of an occupant.
+    ///
+    /// # Errors
+    /// As [`Service::moderate_room`].
+    pub async fn invite_to_room(
+        &self,
+        address: Address,
+        names: Vec<UserOrGroup>,
+        reason: Option<String>,
+        by: (Jid, u64),
+    ) -> Result<(), ServiceError> {
+        self.change_room(Chat::Invite {
+            address,
+            names,
+            reason,
+            by: Some(by),
+        })
+        .await
+    }
+
+    async fn change_room(&self, command: Chat) -> Result<(), ServiceError> {
+        self.act_alone(Command::Rooms(command)).await.map(drop)
+    }
+
+    /// How many messages the history of a room keeps.
+    pub fn history_length(&self) -> u32 {
+        HISTORY
+    }
+
+    /// The secret from which occupant ids are derived.
+    pub fn room_secret(&self, state: &State) -> String {
+        state.properties.cluster_key().to_owned()
+    }
+}
+
+/// Starts the worker that removes occupants of failed nodes, and destroys the rooms that were kept
+/// for them.
+pub fn start_expiry(service: &Arc<Service>) {
+    let worker = Worker::leader_only("room-expiry").every(EXPIRY_INTERVAL);
+    service.spawn_worker(worker, |service| async move {
+        let Some(command) = overdue(&service.local(), Timestamp::now()) else {
+            return Ok(Next::Idle);
+        };
+        service.change_room(command).await?;
+        Ok(Next::Continue)
+    });
+}
+
+fn overdue(state: &State, now: Timestamp) -> Option<Chat> {
+    let passed = |since: Option<Timestamp>, time| {
+        let before = Timestamp(now.millis() - time);
+        since.filter(|since| *since < before).map(|_| before)
+    };
+    let away = passed(state.rooms.lost_since(), AWAY).map(Chat::GiveUp);
+    away.or_else(|| passed(state.rooms.abandoned(), WAITING).map(Chat::Expire))
+}

@@ -1,0 +1,481 @@
+//! Rosters: a user's contacts, including those from shared groups.
+
+pub mod visibility;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use data_encoding::BASE64URL_NOPAD;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_state::groups::{Crowd, Viewer};
+use hearth_state::rosters::{Command as Roster, Contact, Subscription, SubscriptionStanza};
+use hearth_state::users::User;
+use hearth_state::{Command, Refusal, State};
+use sha2::{Digest, Sha256};
+
+use super::users::exists;
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// The maximum length of a contact's JID, in characters.
+pub const JID_MAX: usize = 1024;
+/// The maximum length of a nickname or roster group name, in characters.
+pub const NICKNAME_MAX: usize = 255;
+/// How many roster groups a contact can be in.
+pub const GROUPS_MAX: usize = 100;
+
+/// The subscription that means "remove this contact".
+pub const REMOVE: i64 = -1;
+
+/// A roster item as submitted by a client.
+#[derive(Clone, Debug, Default)]
+pub struct Item {
+    pub nickname: Option<String>,
+    /// Personal roster groups, as opposed to shared groups.
+    pub groups: Option<Vec<String>>,
+    /// -1 remove, 0 none, 1 to, 2 from, 3 both.
+    pub subscription: i64,
+}
+
+/// What an update does with a nickname or groups that it omits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unnamed {
+    Stays,
+    Goes,
+}
+
+/// An effective roster item: the stored contact merged with shared groups.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Seen {
+    /// The contact, with its effective subscription.
+    pub contact: Contact,
+    /// The display names of the shared groups that put it in the roster.
+    pub through: Vec<Arc<str>>,
+}
+
+/// All contacts of a user, by JID.
+pub fn contacts<'s>(
+    state: &'s State,
+    owner: &'s BareJid,
+) -> impl Iterator<Item = (BareJid, Seen)> + 's {
+    let known = known(state, owner);
+    known.filter_map(|jid| contact(state, owner, &jid).map(|seen| (jid, seen)))
+}
+
+/// All JIDs that may be in a user's roster.
+pub fn known(state: &State, owner: &BareJid) -> Crowd {
+    let stored = state.rosters.of(owner.node().unwrap_or_default());
+    let stored = stored.map(|(jid, _)| jid.clone()).collect();
+    let groups = state.groups.seen_by(Viewer::user(owner)).into_iter();
+    groups.fold(Crowd::default().with_people(stored), |known, (_, group)| {
+        known.with_group(group)
+    })
+}
+
+/// One item of a user's roster, if it exists. Someone who only sees the user through a shared group
+/// has no item.
+pub fn contact(state: &State, owner: &BareJid, contact: &BareJid) -> Option<Seen> {
+    let name = owner.node().unwrap_or_default();
+    let stored = state.rosters.contact(name, contact);
+    let through = state.groups.through(Viewer::user(owner), contact);
+    let local = contact.local_user(&owner.to_domain());
+    let account = local.as_ref().and_then(|name| state.users.get(name));
+    let nickname = match through.is_empty() {
+        true => None,
+        false => own_name(contact, local.as_ref(), account),
+    };
+    let stored = match stored {
+        Some(stored) => Contact::clone(stored),
+        None => nickname.is_some().then(Contact::default)?,
+    };
+    let viewer = Viewer {
+        jid: contact,
+        is_user: account.is_some(),
+    };
+    let sees = stored.subscription.sees() || !through.is_empty();
+    let is_seen = stored.subscription.is_seen() || state.groups.sees(viewer, owner);
+    let contact = Contact {
+        nickname: stored.nickname.or(nickname),
+        groups: stored.groups,
+        subscription: Subscription::of(sees, is_seen),
+        asked: stored.asked && !sees,
+        approved: stored.approved && !is_seen,
+    };
+    Some(Seen { contact, through })
+}
+
+/// The default nickname of a contact from a shared group, used unless the owner chose another. A
+/// local JID without an account has none, and is not listed.
+fn own_name(
+    contact: &BareJid,
+    local: Option<&Localpart>,
+    account: Option<&Arc<User>>,
+) -> Option<Box<str>> {
+    let Some(name) = local else {
+        return Some(contact.as_str().into());
+    };
+    let chosen = account?.name.clone();
+    Some(chosen.unwrap_or_else(|| name.as_str().into()))
+}
+
+/// The roster version (RFC 6121 §2.6), a hash of the roster's contents. `None` for more than
+/// `max_items` contacts, because hashing them would hold up other work.
+pub fn version(state: &State, owner: &BareJid, most: usize) -> Option<String> {
+    let groups = state.groups.seen_by(Viewer::user(owner));
+    if groups.iter().any(|(_, group)| group.len() > most) {
+        return None;
+    }
+    let mut digest = Sha256::new();
+    for (count, (jid, Seen { contact, through })) in contacts(state, owner).enumerate() {
+        if count == most {
+            return None;
+        }
+        let Contact {
+            nickname,
+            groups,
+            subscription,
+            asked,
+            approved,
+        } = contact;
+        let flags = format!("{subscription:?} {asked} {approved} {}", groups.len());
+        let own = groups.iter().map(|group| &**group);
+        let groups = own.chain(through.iter().map(|title| &**title));
+        let nickname = nickname.as_deref().unwrap_or_default();
+        for part in [&*jid, &flags, nickname].into_iter().chain(groups) {
+            digest.update((part.len() as u64).to_be_bytes());
+            digest.update(part);
+        }
+    }
+    Some(BASE64URL_NOPAD.encode(&digest.finalize()[..15]))
+}
+
+impl Service {
+    /// Adds a contact to the roster of a user.
+    ///
+    /// # Errors
+    /// Those of `POST /users/{username}/roster`.
+    pub async fn add_contact(
+        &self,
+        caller: &Caller,
+        owner: &Localpart,
+        jid: Option<String>,
+        item: Item,
+    ) -> Result<(), ServiceError> {
+        let new = new_contact(jid, item).map_err(Into::into);
+        let (jid, contact) = self
+            .refused_first(caller, new, |state| exists(state, owner))
+            .await?;
+        let summary = format!("added roster item for {owner}");
+        let add = Roster::Add {
+            owner: self.jid(owner),
+            contact: jid.clone(),
+            entry: contact.clone(),
+        };
+        let text = described(summary, &jid, &contact.nickname, &contact.groups);
+        self.act(caller, text, Command::Rosters(add)).await
+    }
+
+    /// Updates a contact, or removes it if the subscription is [`REMOVE`]. A missing `item` is an
+    /// error.
+    ///
+    /// # Errors
+    /// Those of `PUT /users/{username}/roster/{rosterJid}`.
+    pub async fn update_contact(
+        &self,
+        caller: &Caller,
+        owner: &Localpart,
+        contact: BareJid,
+        item: Option<Item>,
+        unnamed: Unnamed,
+    ) -> Result<(), ServiceError> {
+        let jid = self.jid(owner);
+        let change = item.ok_or(Invalid::Missing("roster item"));
+        let change = change.and_then(|item| Change::new(&contact, item));
+        let is_there = |state: &State| {
+            exists(state, owner)?;
+            is_contact(state, &jid, &contact)
+        };
+        let change = self.refused_first(caller, change.map_err(Into::into), is_there);
+        let Some(change) = change.await? else {
+            return self.remove_contact(caller, owner, contact).await;
+        };
+        let groups = change.groups.as_deref().unwrap_or_default();
+        let summary = format!("updated roster item for {owner}");
+        let text = described(summary, &contact, &change.nickname, groups);
+        let update = Roster::Update {
+            owner: jid,
+            contact,
+            nickname: change.nickname,
+            groups: change.groups,
+            subscription: change.subscription,
+            replace: unnamed == Unnamed::Goes,
+        };
+        self.act(caller, text, Command::Rosters(update)).await
+    }
+
+    /// # Errors
+    /// Those of `DELETE /users/{username}/roster/{rosterJid}`.
+    pub async fn remove_contact(
+        &self,
+        caller: &Caller,
+        owner: &Localpart,
+        contact: BareJid,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::with(
+            format!("deleted roster item from {owner}"),
+            ["roster item:".into(), format!("jid = {contact}")],
+        );
+        let owner = self.jid(owner);
+        let remove = Roster::Remove { owner, contact };
+        self.act(caller, text, Command::Rosters(remove)).await
+    }
+}
+
+/// Roster changes made by the owner's XMPP clients. They are not audited.
+impl Service {
+    /// Sets the nickname and groups of a contact, adding it if necessary (RFC 6121 §2.3, §2.4).
+    ///
+    /// # Errors
+    /// A value is too long, the roster is full, or the cluster is unavailable.
+    pub async fn set_contact(
+        &self,
+        owner: BareJid,
+        contact: BareJid,
+        nickname: Option<String>,
+        names: Vec<String>,
+    ) -> Result<(), ServiceError> {
+        Invalid::if_longer(&contact, JID_MAX, "jid", &contact)?;
+        let given = nickname.as_deref().unwrap_or_default();
+        Invalid::if_longer(given, NICKNAME_MAX, "nickname", &contact)?;
+        let set = Roster::Set {
+            nickname: nickname.filter(|name| !name.is_empty()).map(Into::into),
+            groups: groups(names, &contact)?,
+            owner,
+            contact,
+        };
+        self.act_alone(Command::Rosters(set)).await.map(drop)
+    }
+
+    /// Removes a contact, and ends the subscriptions on both sides (RFC 6121 §2.5).
+    ///
+    /// # Errors
+    /// There is no such contact, it comes from a shared group, or the cluster is unavailable.
+    pub async fn drop_contact(&self, owner: BareJid, contact: BareJid) -> Result<(), ServiceError> {
+        let remove = Roster::Remove { owner, contact };
+        self.act_alone(Command::Rosters(remove)).await.map(drop)
+    }
+
+    /// Processes a presence subscription stanza (RFC 6121 §3).
+    ///
+    /// # Errors
+    /// A roster is full, the stanza is too large, or the cluster is unavailable.
+    pub async fn change_subscription(
+        &self,
+        owner: BareJid,
+        contact: BareJid,
+        stanza: SubscriptionStanza,
+        children: Option<Arc<str>>,
+    ) -> Result<(), ServiceError> {
+        let send = Roster::Send {
+            owner,
+            contact,
+            stanza,
+            children,
+        };
+        self.act_alone(Command::Rosters(send)).await.map(drop)
+    }
+}
+
+fn is_contact(state: &State, owner: &BareJid, contact: &BareJid) -> Result<(), Refusal> {
+    let name = owner.node().unwrap_or_default();
+    let is_stored = state.rosters.contact(name, contact).is_some();
+    if is_stored || state.groups.sees(Viewer::user(owner), contact) {
+        Ok(())
+    } else {
+        Err(Refusal::ContactNotFound(contact.clone()))
+    }
+}
+
+fn new_contact(jid: Option<String>, item: Item) -> Result<(BareJid, Contact), Invalid> {
+    let given = jid.ok_or(Invalid::Missing("jid"))?;
+    let jid = BareJid::parse(&given).map_err(|_| Invalid::Jid(given.clone()))?;
+    Invalid::if_longer(&jid, JID_MAX, "jid", &given)?;
+    let change = Change::new(&jid, item)?.ok_or(Invalid::Subscription(REMOVE))?;
+    let contact = Contact {
+        nickname: change.nickname,
+        groups: change.groups.unwrap_or_default().into(),
+        subscription: change.subscription,
+        ..Contact::default()
+    };
+    Ok((jid, contact))
+}
+
+/// A validated change to a roster item.
+struct Change {
+    nickname: Option<Box<str>>,
+    groups: Option<Vec<Box<str>>>,
+    subscription: Subscription,
+}
+
+impl Change {
+    /// `None` if the contact must be removed.
+    fn new(contact: &BareJid, item: Item) -> Result<Option<Self>, Invalid> {
+        let subscription = match item.subscription {
+            REMOVE => return Ok(None),
+            0 => Subscription::None,
+            1 => Subscription::To,
+            2 => Subscription::From,
+            3 => Subscription::Both,
+            other => return Err(Invalid::Subscription(other)),
+        };
+        let nickname = item.nickname.as_deref().unwrap_or_default();
+        Invalid::if_longer(nickname, NICKNAME_MAX, "nickname", contact)?;
+        Ok(Some(Self {
+            nickname: item.nickname.map(Into::into),
+            groups: item
+                .groups
+                .map(|names| groups(names, contact))
+                .transpose()?,
+            subscription,
+        }))
+    }
+}
+
+/// Validates the roster groups of a contact, dropping duplicates and blank names.
+fn groups(names: Vec<String>, contact: &BareJid) -> Result<Vec<Box<str>>, Invalid> {
+    let mut seen = BTreeSet::new();
+    let mut groups = Vec::new();
+    for name in names {
+        if !name.trim().is_empty() && seen.insert(name.clone()) {
+            Invalid::if_unwritable(&name, "The roster group")?;
+            Invalid::if_longer(&name, NICKNAME_MAX, "group", contact)?;
+            groups.push(name.into());
+        }
+    }
+    if groups.len() > GROUPS_MAX {
+        return Err(Invalid::TooMany {
+            what: "roster groups",
+            most: GROUPS_MAX,
+            of: contact.to_string(),
+        });
+    }
+    Ok(groups)
+}
+
+fn described(
+    summary: String,
+    contact: &BareJid,
+    nickname: &Option<Box<str>>,
+    groups: &[Box<str>],
+) -> AuditText {
+    let nickname = nickname.as_deref().unwrap_or_default();
+    let groups = groups.join(", ");
+    let details = [
+        "roster item:".into(),
+        format!("jid = {contact}"),
+        format!("nickname = {nickname}"),
+        format!("groupList = [{groups}]"),
+    ];
+    AuditText::with(summary, details)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_state::groups::{Command as Group, Definition, Sharing, arbitrary};
+    use hearth_state::testing::World;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const USERS: [&str; 4] = ["ann", "bob", "cyd", "dan"];
+
+    fn jid(name: &str) -> BareJid {
+        BareJid::parse(&format!("{name}@example.org")).unwrap()
+    }
+
+    fn share(world: &mut World, name: &str, members: &[&str], sharing: Sharing) {
+        let definition = Definition {
+            shared: true,
+            members: Some(members.iter().map(|name| jid(name)).collect()),
+            sharing: Some(sharing),
+            ..Definition::default()
+        };
+        let name = name.to_owned();
+        let create = Group::Create { name, definition };
+        world.apply(create).outcome.unwrap();
+    }
+
+    /// A line for each contact: `ann Both Crew`.
+    fn listed(world: &World, owner: &str) -> Vec<String> {
+        let owner = jid(owner);
+        let line = |(jid, Seen { contact, through }): (BareJid, Seen)| {
+            let name = jid.node().unwrap_or_default();
+            format!("{name} {:?} {}", contact.subscription, through.join(", "))
+        };
+        contacts(&world.state, &owner).map(line).collect()
+    }
+
+    #[test]
+    fn a_contact_is_seen_one_way_or_both_ways() {
+        let mut world = World::with_users(&USERS);
+        let company = Sharing {
+            display_name: Some("Example Inc.".into()),
+            with_everybody: true,
+            ..Sharing::default()
+        };
+        share(&mut world, "everyone", &["ann", "bob"], company);
+        assert_eq!(listed(&world, "ann"), ["bob Both Example Inc."]);
+        let both = ["ann To Example Inc.", "bob To Example Inc."];
+        assert_eq!(listed(&world, "cyd"), both);
+
+        // A group need not be shared to see another one.
+        let join = Group::Join {
+            jid: jid("ann"),
+            groups: vec!["sales".into()],
+        };
+        world.apply(join).outcome.unwrap();
+        let help = Sharing {
+            with_groups: ["sales".into()].into(),
+            ..Sharing::default()
+        };
+        share(&mut world, "help", &["cyd"], help);
+        let now = ["bob Both Example Inc.", "cyd Both help"];
+        assert_eq!(listed(&world, "ann"), now);
+        let now = ["ann Both Example Inc.", "bob To Example Inc."];
+        assert_eq!(listed(&world, "cyd"), now);
+        assert_eq!(listed(&world, "dan"), both);
+
+        // An explicitly added contact shows the effective subscription from shared groups.
+        let entry = Contact::default();
+        let (owner, contact) = (jid("bob"), jid("dan"));
+        let add = Roster::Add {
+            owner,
+            contact,
+            entry,
+        };
+        world.apply(add).outcome.unwrap();
+        let now = ["ann Both Example Inc.", "dan From "];
+        assert_eq!(listed(&world, "bob"), now);
+    }
+
+    proptest! {
+        /// Two users' rosters never contradict each other, as long as neither has stored items.
+        #[test]
+        fn both_lists_say_the_same(commands in proptest::collection::vec(arbitrary::command(), 0..30)) {
+            let mut world = World::with_users(&USERS);
+            for command in commands {
+                world.apply(command);
+            }
+            let state = &world.state;
+            for one in USERS.map(jid) {
+                for (other, seen) in contacts(state, &one) {
+                    prop_assert_eq!(contact(state, &one, &other), Some(seen.clone()));
+                    prop_assert!(seen.contact.subscription.sees());
+                    let is_seen = seen.contact.subscription.is_seen();
+                    let is_listed = contact(state, &other, &one).is_some();
+                    prop_assert!(is_seen == is_listed || other.domain() != one.domain());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! User search for XMPP clients (XEP-0055), within the limits set by system properties.
+//!
+//! COMPAT(openfire): the properties are those of its search plugin.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_state::State;
+use hearth_state::groups::Group;
+use hearth_state::users::User;
+
+use crate::properties::{SEARCH_ENABLED, SEARCH_EXCLUDED, SEARCH_GROUP_ONLY, SEARCH_SUBDOMAIN};
+use crate::users::lookup::Words;
+
+/// The JID of the user search service, or `None` if it is not offered.
+pub fn people_service(state: &State, domain: &Domain) -> Option<BareJid> {
+    let name = SEARCH_SUBDOMAIN
+        .get(state)
+        .filter(|_| SEARCH_ENABLED.get(state))?;
+    let jid = BareJid::parse(&format!("{name}.{domain}")).ok();
+    jid.filter(|jid| state.services.get(jid.domain()).is_none())
+}
+
+/// A searchable field of a user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Field {
+    Username,
+    Name,
+    Email,
+}
+
+impl Field {
+    pub const ALL: [Self; 3] = [Self::Username, Self::Name, Self::Email];
+
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Username => "Username",
+            Self::Name => "Name",
+            Self::Email => "Email",
+        }
+    }
+
+    /// The value of this field for a user.
+    pub fn of<'u>(self, username: &'u Localpart, user: &'u User) -> Option<&'u str> {
+        match self {
+            Self::Username => Some(username),
+            Self::Name => user.name.as_deref(),
+            Self::Email => user.email.as_deref(),
+        }
+    }
+}
+
+/// The fields that clients may search and see.
+pub fn fields(state: &State) -> Vec<Field> {
+    let excluded = SEARCH_EXCLUDED.get(state);
+    let is_open = |field: &Field| {
+        let mut excluded = excluded.iter();
+        !excluded.any(|name| name.eq_ignore_ascii_case(field.as_str()))
+    };
+    Field::ALL.into_iter().filter(is_open).collect()
+}
+
+/// Words that must occur in the given fields.
+#[derive(Clone, Debug)]
+pub struct Condition {
+    pub fields: Vec<Field>,
+    pub words: Words,
+}
+
+/// A user search query.
+#[derive(Clone, Debug)]
+pub struct PeopleSearch {
+    /// The searching user.
+    pub by: BareJid,
+    /// All conditions must match.
+    pub conditions: Vec<Condition>,
+}
+
+impl PeopleSearch {
+    /// The matching users, ordered by username. Locked-out users are excluded.
+    pub fn run<'s>(
+        &'s self,
+        state: &'s State,
+    ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> {
+        let (open, domain) = (fields(state), self.by.to_domain());
+        let groups = SEARCH_GROUP_ONLY.get(state).then(|| self.groups(state));
+        let is_near = move |name: &Localpart| {
+            groups.as_ref().is_none_or(|groups| {
+                let who = BareJid::new(Some(name), &domain);
+                groups.iter().any(|group| group.role(&who).is_some())
+            })
+        };
+        let fits = move |name: &Localpart, user: &User| {
+            let mut conditions = self.conditions.iter();
+            conditions.all(|one| one.fits(&open, name, user))
+        };
+        let people = state.users.after(None);
+        people.filter(move |(name, user)| {
+            fits(name, user) && is_near(name) && !state.lockouts.contains(name)
+        })
+    }
+
+    fn groups<'s>(&self, state: &'s State) -> Vec<&'s Arc<Group>> {
+        let names = state.groups.of(&self.by);
+        names.filter_map(|name| state.groups.get(name)).collect()
+    }
+}
+
+impl Condition {
+    fn fits(&self, open: &[Field], username: &Localpart, user: &User) -> bool {
+        let text = |field: Field| {
+            let is_searched = self.fields.contains(&field) && open.contains(&field);
+            field.of(username, user).filter(|_| is_searched)
+        };
+        self.words.are_in(Field::ALL.map(text))
+    }
+}

@@ -1,0 +1,267 @@
+//! The lifecycle of XMPP client sessions in the replicated state: open, move, detach, resume and
+//! close.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::jid::{Jid, Localpart};
+use hearth_cluster::{MajorityLease, Unavailable};
+use hearth_state::devices::DeviceLogin;
+use hearth_state::sessions::{
+    self, Activity, Command as Session, Move, Named, NewSession, Presence, Received,
+};
+use hearth_state::{Command, Reply};
+use tokio::time::{Instant, sleep};
+
+use crate::{Service, ServiceError, properties};
+
+/// How long to wait for the node that hosts a replaced session to close it.
+const REPLACE_TIME: Duration = Duration::from_millis(500);
+/// How often to check whether it has been closed.
+const REPLACE_ROUND: Duration = Duration::from_millis(10);
+
+/// A client connection on this node that is opening a session.
+#[derive(Clone, Debug)]
+pub struct Connection {
+    /// The node-local id of the stream.
+    pub stream: u64,
+    pub address: IpAddr,
+    /// Whether it is encrypted.
+    pub is_secure: bool,
+    /// Whether the client has enabled message carbons (XEP-0280).
+    pub carbons: bool,
+    /// The client's device, if it has identified one.
+    pub device: Option<DeviceLogin>,
+}
+
+impl Service {
+    /// The majority lease, which determines whether this node may serve clients.
+    pub fn lease(&self) -> &MajorityLease {
+        self.parts.cluster.group().lease()
+    }
+
+    /// Opens a session and returns its serial.
+    ///
+    /// # Errors
+    /// The command is refused, or the cluster is unavailable. In the latter case the session may
+    /// exist anyway: see [`Service::abandon_session`].
+    pub async fn open_session(
+        &self,
+        jid: Jid,
+        connection: &Connection,
+    ) -> Result<u64, ServiceError> {
+        let state = self.local();
+        let keeps_old = properties::CONFLICT_LIMIT.get(&state) == -1;
+        if let Some(old) = state.sessions.get(&jid).filter(|_| !keeps_old) {
+            self.replace_session(old).await;
+        }
+        let not_up =
+            || ServiceError::NotNow("this node is not an active member of the cluster".into());
+        let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
+        let session = NewSession {
+            jid,
+            node: self.parts.node,
+            incarnation,
+            stream: connection.stream,
+            address: Some(connection.address),
+            secure: connection.is_secure,
+            anonymous: false,
+            replace: !keeps_old,
+            limit: u32::try_from(self.config().xmpp.sessions_per_user).unwrap_or(u32::MAX),
+            carbons: connection.carbons,
+            device: connection.device.clone().map(Box::new),
+        };
+        match self
+            .act_alone(Command::Sessions(Session::Open(session)))
+            .await?
+        {
+            Reply::Number(serial) => Ok(serial),
+            other => Err(ServiceError::Internal(format!("{other:?} is no serial"))),
+        }
+    }
+
+    /// Moves a session from another node to this one.
+    ///
+    /// # Errors
+    /// The session has ended or moved, or the cluster is unavailable.
+    pub async fn move_session(&self, session: &sessions::Session) -> Result<(), ServiceError> {
+        let not_up =
+            || ServiceError::NotNow("this node is not an active member of the cluster".into());
+        let incarnation = self.parts.cluster.incarnation().await.ok_or_else(not_up)?;
+        let to = Move {
+            session: Named {
+                jid: session.jid.clone(),
+                serial: session.serial,
+            },
+            from: session.incarnation,
+            node: self.parts.node,
+            incarnation,
+        };
+        let command = Command::Sessions(Session::Move(to));
+        self.act_alone(command).await.map(drop)
+    }
+
+    /// Replicates a session's presence.
+    ///
+    /// # Errors
+    /// The session has ended, or the cluster is unavailable.
+    pub async fn set_presence(
+        &self,
+        jid: Jid,
+        serial: u64,
+        presence: Presence,
+    ) -> Result<(), ServiceError> {
+        let command = Session::Presence {
+            jid,
+            serial,
+            presence,
+        };
+        self.act_alone(Command::Sessions(command)).await.map(drop)
+    }
+
+    /// Asks the node that hosts a session to close it, because its client is starting a new one.
+    /// Only that node knows which messages the client has acknowledged, and those must not be
+    /// redelivered. Gives up after a short wait if the node does not respond.
+    pub async fn replace_session(&self, session: &Arc<sessions::Session>) {
+        let (jid, serial) = (session.jid.clone(), session.serial);
+        let named = Named {
+            jid: jid.clone(),
+            serial,
+        };
+        let is_there = || {
+            let state = self.local();
+            let now = state.sessions.get(&jid);
+            now.is_some_and(|now| now.serial == serial)
+        };
+        let replace = Command::Sessions(Session::Replace(named));
+        if self.act_alone(replace).await.is_ok() {
+            let deadline = Instant::now() + REPLACE_TIME;
+            while is_there() && Instant::now() < deadline {
+                sleep(REPLACE_ROUND).await;
+            }
+        }
+    }
+
+    /// Closes the session of a client that has disconnected or is replacing it. Retries until the
+    /// cluster has applied the command.
+    pub async fn close_session(&self, last: Activity, is_replaced: bool) {
+        let command = match is_replaced {
+            true => Session::Replaced(last),
+            false => Session::Close {
+                jid: last.jid,
+                serial: last.serial,
+                confirmed: last.confirmed,
+            },
+        };
+        self.act_until_done(command).await;
+    }
+
+    /// Ends a session that no node has enough state to resume. Its client is about to start a new
+    /// one, so the occupants of its rooms are not notified yet.
+    pub async fn lose_session(&self, jid: Jid, serial: u64) {
+        self.act_until_done(Session::Lost(Named { jid, serial }))
+            .await;
+    }
+
+    /// Records which messages a client had acknowledged when its session was closed from elsewhere.
+    /// Only this node knows them, and they must not be redelivered. Retries until the cluster has
+    /// applied the command.
+    pub async fn note_received(&self, user: Localpart, messages: Vec<u64>) {
+        if !messages.is_empty() {
+            let received = Session::Received(Received { user, messages });
+            self.act_until_done(received).await;
+        }
+    }
+
+    async fn act_until_done(&self, command: Session) {
+        while let Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) =
+            self.act_alone(Command::Sessions(command.clone())).await
+        {
+            self.lease().acquired().await;
+        }
+    }
+
+    /// Closes the session, if any, of a connection that never learned the outcome of opening it.
+    pub async fn abandon_session(&self, jid: Jid, stream: u64) {
+        let state = loop {
+            match self.read().await {
+                Ok(state) => break state,
+                Err(ServiceError::Unavailable(Unavailable::NoMajority | Unavailable::TooSlow)) => {
+                    self.lease().acquired().await;
+                }
+                Err(_) => return,
+            }
+        };
+        let is_ours = |session: &&Arc<sessions::Session>| {
+            session.node == self.parts.node && session.stream == stream
+        };
+        if let Some(session) = state.sessions.get(&jid).filter(is_ours) {
+            let last = Activity {
+                jid,
+                serial: session.serial,
+                active: session.active,
+                confirmed: 0,
+            };
+            self.close_session(last, false).await;
+        }
+    }
+
+    /// Marks a session as detached: its client has lost the connection and may resume it
+    /// (XEP-0198).
+    ///
+    /// # Errors
+    /// The session has ended, or the cluster is unavailable.
+    pub async fn detach_session(&self, jid: Jid, serial: u64) -> Result<(), ServiceError> {
+        let command = Session::Detach { jid, serial };
+        self.act_alone(Command::Sessions(command)).await.map(drop)
+    }
+
+    /// Resumes a session on a new connection.
+    ///
+    /// # Errors
+    /// As [`Service::detach_session`].
+    pub async fn resume_session(
+        &self,
+        jid: Jid,
+        serial: u64,
+        address: IpAddr,
+        secure: bool,
+    ) -> Result<(), ServiceError> {
+        let command = Session::Resume {
+            jid,
+            serial,
+            address: Some(address),
+            secure,
+        };
+        self.act_alone(Command::Sessions(command)).await.map(drop)
+    }
+
+    /// Enables or disables message carbons (XEP-0280) for a session.
+    ///
+    /// # Errors
+    /// As [`Service::detach_session`].
+    pub async fn set_carbons(
+        &self,
+        jid: Jid,
+        serial: u64,
+        wanted: bool,
+    ) -> Result<(), ServiceError> {
+        let command = Session::Carbons {
+            jid,
+            serial,
+            wanted,
+        };
+        self.act_alone(Command::Sessions(command)).await.map(drop)
+    }
+
+    /// Replicates the recent activity of sessions.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn touch_sessions(&self, sessions: Vec<Activity>) -> Result<(), ServiceError> {
+        self.act_alone(Command::Sessions(Session::Touch(sessions)))
+            .await
+            .map(drop)
+    }
+}

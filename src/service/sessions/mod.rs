@@ -1,0 +1,48 @@
+//! Administrative closing of user sessions.
+
+pub(crate) mod connections;
+pub mod greetings;
+
+use hearth_base::jid::{Jid, Localpart};
+use hearth_state::Command;
+use hearth_state::sessions::Command as Session;
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+impl Service {
+    /// Closes all sessions of a user, so that they cannot be resumed. Succeeds if the user has no
+    /// sessions or does not exist.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn kick_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<(), ServiceError> {
+        let jid = self.jid(&username);
+        let text = AuditText::new(format!("closed session for address {jid}"));
+        let kick = Session::Kick {
+            username,
+            resource: None,
+        };
+        self.act(caller, text, Command::Sessions(kick)).await
+    }
+
+    /// Closes the session of a full JID. Succeeds if there is none.
+    ///
+    /// # Errors
+    /// [`Invalid::Jid`] if it is not a full JID, or the cluster is unavailable.
+    pub async fn end_session(&self, caller: &Caller, jid: Jid) -> Result<(), ServiceError> {
+        let not_full = || Invalid::Jid(jid.to_string());
+        let kick = Session::Kick {
+            username: jid.bare.localpart().ok_or_else(not_full)?,
+            resource: Some(jid.resource.clone().ok_or_else(not_full)?),
+        };
+        if jid.domain() != self.domain().as_str() {
+            return Ok(());
+        }
+        let text = AuditText::new(format!("closed session for address {jid}"));
+        self.act(caller, text, Command::Sessions(kick)).await
+    }
+}

@@ -1,0 +1,155 @@
+//! User erasure (GDPR): deletes an account, its data, and the messages that the user wrote.
+
+mod search;
+
+use std::sync::Arc;
+
+use hearth_base::jid::Localpart;
+use hearth_state::affiliations::Affiliate;
+use hearth_state::lockouts::Command as Lockout;
+use hearth_state::messages::{Command as Message, Erasure};
+use hearth_state::users::Command as User;
+use hearth_state::{Command, State};
+use tokio::sync::mpsc;
+
+use self::search::Search;
+use super::exists;
+use crate::{AuditText, Caller, Service, ServiceError};
+
+/// Counts of the data stored for a user.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Belongings {
+    pub contacts: u64,
+    pub groups: u64,
+    /// Rooms in which the user has an affiliation.
+    pub rooms: u64,
+    /// Elements in private XML storage (XEP-0049).
+    pub private_elements: u64,
+    pub blocked: u64,
+    /// Files that the user has uploaded.
+    pub files: u64,
+    pub messages: Messages,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Messages {
+    /// Messages that only this user has.
+    pub own: u64,
+    /// Messages written by the user that others have: in their archives, in rooms, or as offline
+    /// messages.
+    pub written: u64,
+}
+
+impl Belongings {
+    fn of(state: &State, service: &Service, username: &Localpart) -> Self {
+        let jid = service.jid(username);
+        let affiliate = Affiliate::User(jid.clone());
+        Self {
+            contacts: state.rosters.of(username).count() as u64,
+            groups: state.groups.of(&jid).count() as u64,
+            rooms: state.rooms.of(&affiliate).count() as u64,
+            private_elements: state.private.of(username).count() as u64,
+            blocked: state.blocks.of(username).count() as u64,
+            files: state.files.of(username).count() as u64,
+            messages: Messages::default(),
+        }
+    }
+}
+
+impl Service {
+    /// Counts what an erasure would delete. `got_on` is called periodically.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], or the archive cannot be read.
+    pub async fn belongings(
+        &self,
+        username: &Localpart,
+        got_on: impl Fn(),
+    ) -> Result<Belongings, ServiceError> {
+        let state = self.read().await?;
+        exists(&state, username)?;
+        let found = Belongings::of(&state, self, username);
+        let count = async |_| {
+            got_on();
+            Ok(())
+        };
+        let messages = self.search(state, username, true, count).await?;
+        Ok(Belongings { messages, ..found })
+    }
+
+    /// Erases an account, and with `with_written` also the messages its user sent to others.
+    /// Returns counts of what was deleted. An interrupted erasure can be retried: the account is
+    /// deleted last, and is locked until then.
+    ///
+    /// # Errors
+    /// As [`Service::delete_user`], or the archive cannot be read.
+    pub async fn erase_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        with_written: bool,
+        got_on: impl Fn(),
+    ) -> Result<Belongings, ServiceError> {
+        // An empty erasure is refused while nodes run an old release, so this fails before anything
+        // changes.
+        self.erase_messages(caller, Vec::new()).await?;
+        // Likewise, a dry run fails early if the account cannot be deleted.
+        let trial = caller.nth(1).trying(&*self.read_for(caller).await?);
+        self.delete_user(&trial, username.clone()).await?;
+        let text = AuditText::with(
+            format!("locked out user {username}"),
+            "until the account is erased",
+        );
+        let lock = Command::Lockouts(Lockout::Lock(username.clone()));
+        self.act(caller, text, lock).await?;
+        let state = self.read_for(caller).await?;
+        let found = Belongings::of(&state, self, &username);
+        let erase = async |batch| {
+            got_on();
+            self.erase_messages(caller, batch).await
+        };
+        let messages = self.search(state, &username, with_written, erase).await?;
+        let details = [
+            format!("full jid was {}", self.jid(&username)),
+            format!("messages that nobody else had = {}", messages.own),
+            format!("messages to others = {}", messages.written),
+        ];
+        let text = AuditText::with(format!("erased user {username}"), details);
+        let delete = Command::Users(User::Delete(username));
+        self.act(&caller.nth(1), text, delete).await?;
+        Ok(Belongings { messages, ..found })
+    }
+
+    async fn erase_messages(
+        &self,
+        caller: &Caller,
+        erasures: Vec<Erasure>,
+    ) -> Result<(), ServiceError> {
+        let erase = Command::Messages(Message::Erase(erasures));
+        self.act_unnoted(caller, erase).await.map(drop)
+    }
+
+    /// Finds a user's messages and passes them to `take` in batches.
+    async fn search(
+        &self,
+        state: Arc<State>,
+        username: &Localpart,
+        with_written: bool,
+        mut take: impl AsyncFnMut(Vec<Erasure>) -> Result<(), ServiceError>,
+    ) -> Result<Messages, ServiceError> {
+        let (batches, mut found) = mpsc::channel(1);
+        let search = Search {
+            archive: self.archive(state).await?,
+            username: username.clone(),
+            jid: self.jid(username),
+            with_written,
+            batches,
+        };
+        let searching = tokio::task::spawn_blocking(move || search.run());
+        while let Some(batch) = found.recv().await {
+            take(batch).await?;
+        }
+        let counted = searching.await.map_err(ServiceError::internal)?;
+        counted.map_err(ServiceError::internal)
+    }
+}

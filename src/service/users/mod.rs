@@ -1,0 +1,322 @@
+//! User accounts.
+
+pub mod deletion;
+pub mod erasure;
+pub mod lookup;
+mod private_storage;
+pub mod vcards;
+
+use std::collections::BTreeSet;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{DEFAULT_ITERATIONS, Secret, Verifier};
+use hearth_state::users::{Changes, Command as User, NewUser, Property};
+use hearth_state::{Command, Refusal, State};
+
+use super::auth::password_policy;
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// The maximum length of a username, in characters.
+pub const USERNAME_MAX: usize = 64;
+/// The maximum length of a display name or email address, in characters.
+pub const NAME_MAX: usize = 100;
+/// The maximum length of a property key, in characters.
+pub const KEY_MAX: usize = 100;
+
+/// An account as submitted by a client. An update keeps the fields that are `None`.
+#[derive(Clone, Debug, Default)]
+pub struct Account {
+    pub username: Option<String>,
+    pub password: Option<Secret>,
+    /// The display name. A blank one counts as absent.
+    pub name: Option<String>,
+    /// The email address. A blank one counts as absent.
+    pub email: Option<String>,
+    /// Keys and values. Either may be missing.
+    pub properties: Option<Vec<(Option<String>, Option<String>)>>,
+}
+
+/// A validated new account, which the state can refuse only because it already exists.
+struct Checked {
+    username: Localpart,
+    /// The name as the client wrote it.
+    given: String,
+    password: Secret,
+    name: Option<Box<str>>,
+    email: Option<Box<str>>,
+    properties: Vec<Property>,
+}
+
+impl Service {
+    /// Creates these accounts atomically.
+    ///
+    /// # Errors
+    /// The error of the first invalid account.
+    pub async fn create_users(
+        &self,
+        caller: &Caller,
+        accounts: Vec<Account>,
+    ) -> Result<(), ServiceError> {
+        self.create_many_users(caller, accounts, || ()).await
+    }
+
+    /// Like [`Service::create_users`], for batches whose passwords take long to hash. `on_progress`
+    /// is called after each hash.
+    ///
+    /// # Errors
+    /// As [`Service::create_users`].
+    pub async fn create_many_users(
+        &self,
+        caller: &Caller,
+        accounts: Vec<Account>,
+        got_on: impl Fn(),
+    ) -> Result<(), ServiceError> {
+        let (mut names, least) = (BTreeSet::new(), self.least_password());
+        let mut checked = Vec::with_capacity(accounts.len());
+        for account in accounts {
+            let account = Checked::new(account, least)?;
+            if !names.insert(account.username.clone()) {
+                return Err(Invalid::Twice(account.given).into());
+            }
+            checked.push(account);
+        }
+        if checked.len() > 1 {
+            // Fail early: the state would refuse a duplicate only after all passwords are hashed.
+            let state = self.read_for(caller).await?;
+            let mut taken = checked.iter();
+            if let Some(taken) = taken.find(|account| state.users.contains(&account.username)) {
+                return Err(Refusal::UserExists(taken.given.clone()).into());
+            }
+        }
+        let text = creation(&checked);
+        let hashed = checked
+            .into_iter()
+            .map(|account| self.hash(caller, account));
+        let new = stream::iter(hashed)
+            .buffered(self.parts.hasher.threads())
+            .inspect(|_| got_on())
+            .try_collect()
+            .await?;
+        self.act(caller, text, Command::Users(User::Create(new)))
+            .await
+    }
+
+    /// Changes an account. New properties replace all old ones.
+    ///
+    /// # Errors
+    /// Those of `PUT /users/{username}`.
+    pub async fn update_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        account: Account,
+    ) -> Result<(), ServiceError> {
+        let text = edit(&username, &account);
+        let changes = self
+            .changes(caller, &username, account, Blank::Removes)
+            .await;
+        let changes = self
+            .refused_first(caller, changes, |state| exists(state, &username))
+            .await?;
+        let command = Command::Users(User::Update { username, changes });
+        self.act(caller, text, command).await
+    }
+
+    /// Renames an account, with all its data, to the username in `account`, and applies the other
+    /// changes.
+    ///
+    /// # Errors
+    /// Those of `PUT /users/{username}`.
+    pub async fn rename_user(
+        &self,
+        caller: &Caller,
+        from: Localpart,
+        account: Account,
+    ) -> Result<(), ServiceError> {
+        let given = account.username.clone().unwrap_or_default();
+        let exists = |state: &State| exists(state, &from);
+        let to = self
+            .refused_first(caller, username(&given).map_err(Into::into), exists)
+            .await?;
+        let text = AuditText::with(format!("edited user {from}"), format!("renamed to {to}"));
+        let changes = self.changes(caller, &from, account, Blank::Keeps).await;
+        let changes = self.refused_first(caller, changes, exists).await?;
+        let rename = User::Rename {
+            from,
+            to,
+            given,
+            changes,
+        };
+        self.act(caller, text, Command::Users(rename)).await
+    }
+
+    /// Deletes an account with all its data.
+    ///
+    /// # Errors
+    /// [`Refusal::UserNotFound`], or the cluster is unavailable.
+    pub async fn delete_user(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<(), ServiceError> {
+        let text = AuditText::with(
+            format!("deleted user {username}"),
+            format!("full jid was {}", self.jid(&username)),
+        );
+        self.act(caller, text, Command::Users(User::Delete(username)))
+            .await
+    }
+
+    async fn hash(&self, caller: &Caller, account: Checked) -> Result<NewUser, ServiceError> {
+        Ok(NewUser {
+            verifier: self.verifier(caller, account.password).await?,
+            username: account.username,
+            given: account.given,
+            name: account.name,
+            email: account.email,
+            properties: account.properties,
+        })
+    }
+
+    /// Hashes a password. A dry run skips the hash.
+    async fn verifier(&self, caller: &Caller, password: Secret) -> Result<Verifier, ServiceError> {
+        if caller.is_trying() {
+            return Ok(Verifier::nobody(DEFAULT_ITERATIONS));
+        }
+        let hasher = &self.parts.hasher;
+        hasher.derive(password, self.scram_iterations()).await
+    }
+
+    async fn changes(
+        &self,
+        caller: &Caller,
+        username: &Localpart,
+        account: Account,
+        blank: Blank,
+    ) -> Result<Changes, ServiceError> {
+        let given = account.properties;
+        let properties = given.map(|given| properties(given, username)).transpose()?;
+        let name = blank.change(bounded(account.name, "name", username)?);
+        let email = blank.change(bounded(account.email, "email", username)?);
+        let verifier = match account.password {
+            None => None,
+            given => {
+                let password = password_policy::checked(given, self.least_password(), username)?;
+                Some(self.verifier(caller, password).await?)
+            }
+        };
+        Ok(Changes {
+            verifier,
+            name,
+            email,
+            properties,
+        })
+    }
+}
+
+/// Validates a new account.
+///
+/// # Errors
+/// The account is invalid. `min_length` is the minimum password length.
+pub(super) fn check(account: &Account, least: usize) -> Result<(), Invalid> {
+    Checked::new(account.clone(), least).map(drop)
+}
+
+/// Checks that the account exists.
+pub(super) fn exists(state: &State, username: &Localpart) -> Result<(), Refusal> {
+    match state.users.contains(username) {
+        true => Ok(()),
+        false => Err(Refusal::UserNotFound(username.to_string())),
+    }
+}
+
+/// What a blank value does to the stored one.
+#[derive(Clone, Copy)]
+enum Blank {
+    Removes,
+    Keeps,
+}
+
+impl Blank {
+    fn change(self, text: Option<String>) -> Option<Option<Box<str>>> {
+        match (self, not_blank(text?)) {
+            (Self::Keeps, None) => None,
+            (_, text) => Some(text),
+        }
+    }
+}
+
+impl Checked {
+    /// `min_length` is the minimum password length.
+    fn new(account: Account, least: usize) -> Result<Self, Invalid> {
+        let given = account.username.filter(|name| !name.is_empty());
+        let given = given.ok_or(Invalid::Missing("username"))?;
+        Ok(Self {
+            password: password_policy::checked(account.password, least, &given)?,
+            username: username(&given)?,
+            name: bounded(account.name, "name", &given)?.and_then(not_blank),
+            email: bounded(account.email, "email", &given)?.and_then(not_blank),
+            properties: properties(account.properties.unwrap_or_default(), &given)?,
+            given,
+        })
+    }
+}
+
+/// Validates the username of a new account.
+fn username(given: &str) -> Result<Localpart, Invalid> {
+    let name = Localpart::parse(given).map_err(|_| Invalid::Username(given.into()))?;
+    Invalid::if_longer(&name, USERNAME_MAX, "username", given)?;
+    Ok(name)
+}
+
+fn not_blank(text: String) -> Option<Box<str>> {
+    (!text.trim().is_empty()).then(|| text.into())
+}
+
+fn bounded(text: Option<String>, what: &'static str, of: &str) -> Result<Option<String>, Invalid> {
+    Invalid::if_longer(text.as_deref().unwrap_or_default(), NAME_MAX, what, of)?;
+    Ok(text)
+}
+
+fn properties(
+    given: Vec<(Option<String>, Option<String>)>,
+    of: &str,
+) -> Result<Vec<Property>, Invalid> {
+    let property = |(key, value): (Option<String>, Option<String>)| {
+        let is_good = |key: &String| (1..=KEY_MAX).contains(&key.chars().count());
+        let key = key.filter(is_good);
+        let key = key.ok_or_else(|| Invalid::Property(of.into()))?;
+        Invalid::if_unwritable(&key, "The property key")?;
+        Ok((key, value.unwrap_or_default()))
+    };
+    given.into_iter().map(property).collect()
+}
+
+fn creation(accounts: &[Checked]) -> AuditText {
+    let details = |account: &Checked| {
+        let name = account.name.as_deref().unwrap_or_default();
+        let email = account.email.as_deref().unwrap_or_default();
+        format!("name = {name}, email = {email}, admin = false")
+    };
+    if let [one] = accounts {
+        return AuditText::with(format!("created new user {}", one.username), details(one));
+    }
+    let line = |account: &Checked| format!("{}: {}", account.username, details(account));
+    let lines: Vec<String> = accounts.iter().map(line).collect();
+    let summary = format!("created {} new users", accounts.len());
+    AuditText::with(summary, lines)
+}
+
+fn edit(username: &Localpart, account: &Account) -> AuditText {
+    let shown = |text: &Option<String>| text.clone().unwrap_or_else(|| "(unchanged)".into());
+    let (name, email) = (shown(&account.name), shown(&account.email));
+    let password = match account.password {
+        Some(_) => ", set password",
+        None => "",
+    };
+    AuditText::with(
+        format!("edited user {username}"),
+        format!("set name = {name}, email = {email}{password}"),
+    )
+}

@@ -1,0 +1,37 @@
+//! User vCards (XEP-0054).
+
+use hearth_base::jid::Localpart;
+
+use crate::{Caller, Service, ServiceError};
+
+/// The maximum size in bytes of a vCard that users set themselves, since every node keeps it in
+/// memory. An administrator may set one as large as a request body, and clients can read all of it.
+pub const OWN_MAX: usize = 64 * 1024;
+
+impl Service {
+    /// Replaces the vCard of an account. `vcard` is a `vCard` element. Its photo becomes the user's
+    /// avatar.
+    ///
+    /// # Errors
+    /// [`crate::state::Refusal::UserNotFound`], or the cluster is unavailable.
+    pub async fn set_vcard(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+        vcard: String,
+    ) -> Result<(), ServiceError> {
+        self.replace_vcard(caller, username, Some(vcard)).await
+    }
+
+    /// Deletes an account's vCard, if any, and its avatar.
+    ///
+    /// # Errors
+    /// The cluster is unavailable.
+    pub async fn delete_vcard(
+        &self,
+        caller: &Caller,
+        username: Localpart,
+    ) -> Result<(), ServiceError> {
+        self.replace_vcard(caller, username, None).await
+    }
+}

@@ -1,0 +1,238 @@
+//! Webhook management: validation, secrets, and the identity under which a webhook reads the change
+//! feed.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hearth_base::clock::Timestamp;
+use hearth_base::position::{Life, Position};
+use hearth_base::secrets::Secret;
+use hearth_state::changes::FORMAT;
+use hearth_state::webhooks::{Command as Change, Named, Owner, Settings, SigningKey, Webhook};
+use hearth_state::{Authority, Command, Refusal, Reply, State};
+use ureq::http::Uri;
+
+use super::{AuditText, Caller, Invalid, Service, ServiceError};
+
+/// The prefix of every secret, as specified by Standard Webhooks.
+const PREFIX: &str = "whsec_";
+const URL_MAX: usize = 2048;
+const AUTHORIZATION_MAX: usize = 4096;
+/// The maximum time for which the old secret stays valid after a rotation.
+const OVERLAP_MAX: Duration = Duration::from_secs(30 * 86_400);
+
+/// Whether changes are delivered to a webhook, and if not, why.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Activity {
+    Active,
+    /// The receiver has responded that it is gone.
+    Off,
+    /// Its cursor is from an earlier epoch, before a restore or recovery. An administrator has to
+    /// choose where it resumes.
+    OfFormerLife,
+    /// The API key or delegated administrator that created it is no longer valid.
+    Resting,
+}
+
+impl Service {
+    /// Creates a webhook. Returns its id and its secret, which is shown only once.
+    ///
+    /// # Errors
+    /// [`Invalid::Webhook`], there are too many webhooks, or the caller may not read the subscribed
+    /// changes.
+    pub async fn create_webhook(
+        &self,
+        caller: &Caller,
+        mut settings: Settings,
+        after: Option<Position>,
+    ) -> Result<(u64, Secret), ServiceError> {
+        check(caller, &settings)?;
+        let state = self.read().await?;
+        if state.nodes.format() < FORMAT {
+            let why = "There are no webhooks until all nodes run the new release";
+            return Err(ServiceError::NotNow(why.to_owned()));
+        }
+        resolve_authorization(&mut settings, None)?;
+        let seed = self.seed(caller, b"webhook")?;
+        let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
+        let text = AuditText::new(format!("created a webhook to {}", settings.url));
+        let create = Change::Create {
+            settings,
+            owner: Owner {
+                name: caller.name.clone(),
+                authority: caller.authority.clone(),
+                since: caller.api_key.as_ref().map(|(_, key)| key.created),
+            },
+            key: SigningKey(seed.into()),
+            position: after.unwrap_or_else(|| self.position(state.index)),
+        };
+        let created = self.act_for_reply(caller, text, Command::Webhooks(create));
+        match created.await? {
+            Reply::Number(id) => Ok((id, secret)),
+            _ => Err(ServiceError::internal("the new webhook has no id")),
+        }
+    }
+
+    /// Replaces the settings of a webhook and re-enables it.
+    ///
+    /// # Errors
+    /// As [`Service::create_webhook`], or there is no such webhook.
+    pub async fn update_webhook(
+        &self,
+        caller: &Caller,
+        id: u64,
+        mut settings: Settings,
+        after: Option<Position>,
+    ) -> Result<(), ServiceError> {
+        check(caller, &settings)?;
+        let state = self.read().await?;
+        let current = state.webhooks.get(id);
+        let current = current.filter(|webhook| webhook.is_changed_by(&caller.authority));
+        resolve_authorization(&mut settings, current.map(|webhook| &webhook.settings))?;
+        let is_old = |webhook: &Arc<Webhook>| webhook.standing.position.life != self.life();
+        let now = || state.webhooks.get(id).filter(|webhook| is_old(webhook));
+        let position = after.or_else(|| now().map(|_| self.position(state.index)));
+        let text = AuditText::new(format!("changed webhook {id} to {}", settings.url));
+        let named = named(caller, id);
+        let update = Change::Update {
+            named,
+            settings,
+            position,
+        };
+        self.act(caller, text, Command::Webhooks(update)).await
+    }
+
+    /// Gives a webhook a new secret and returns it. Deliveries are also signed with the old one for
+    /// `overlap`.
+    ///
+    /// # Errors
+    /// There is no such webhook, or the overlap is too long.
+    pub async fn rotate_webhook(
+        &self,
+        caller: &Caller,
+        id: u64,
+        overlap: Duration,
+    ) -> Result<Secret, ServiceError> {
+        if overlap > OVERLAP_MAX {
+            return Err(Invalid::Webhook("overlap is at most 30 days").into());
+        }
+        let seed = self.seed(caller, b"webhook")?;
+        let secret = Secret::new(format!("{PREFIX}{}", STANDARD.encode(&seed)));
+        let rotate = Change::Rotate {
+            named: named(caller, id),
+            key: SigningKey(seed.into()),
+            until: Timestamp::now().later(overlap),
+        };
+        let text = AuditText::new(format!("rotated the secret of webhook {id}"));
+        self.act(caller, text, Command::Webhooks(rotate)).await?;
+        Ok(secret)
+    }
+
+    /// # Errors
+    /// There is no such webhook.
+    pub async fn delete_webhook(&self, caller: &Caller, id: u64) -> Result<(), ServiceError> {
+        let text = AuditText::new(format!("deleted webhook {id}"));
+        let delete = Change::Delete(named(caller, id));
+        self.act(caller, text, Command::Webhooks(delete)).await
+    }
+
+    fn life(&self) -> Life {
+        self.position(0).life
+    }
+
+    /// The caller on whose behalf a webhook reads: its owner, with the owner's current permissions.
+    /// `None` if the owner has lost access.
+    pub fn reader_for(&self, webhook: &Webhook, state: &State) -> Option<Caller> {
+        let Owner {
+            name,
+            authority,
+            since,
+        } = &webhook.owner;
+        let (nowhere, via) = (IpAddr::V4(Ipv4Addr::UNSPECIFIED), "webhook");
+        let caller = match authority {
+            Authority::Full => Caller::new(name, nowhere, via),
+            Authority::Stranger => return None,
+            Authority::Key(name) => {
+                let key = state.keys.get(name)?;
+                let is_same = Some(key.created) == *since;
+                let is_same = is_same && !key.is_paused;
+                let key = is_same.then(|| (name.clone(), Arc::clone(key)))?;
+                Caller::with_key(key, nowhere, via)
+            }
+            Authority::Assistant(name) => Caller {
+                assistant: Some(state.users.get(name)?.rights.clone()?),
+                authority: authority.clone(),
+                ..Caller::new(name, nowhere, via)
+            },
+        };
+        let is_locked =
+            matches!(authority, Authority::Assistant(name) if state.lockouts.contains(name));
+        (!is_locked && self.is_in_time(&caller)).then_some(caller)
+    }
+
+    pub fn activity(&self, webhook: &Webhook, state: &State) -> Activity {
+        if webhook.standing.is_off {
+            return Activity::Off;
+        }
+        if webhook.standing.position.life != self.life() {
+            return Activity::OfFormerLife;
+        }
+        match self.reader_for(webhook, state) {
+            Some(_) => Activity::Active,
+            None => Activity::Resting,
+        }
+    }
+}
+
+/// An empty authorization removes the header. A missing one keeps the `current` header, but never for
+/// another URL: that would reveal the credential to whoever can edit the webhook.
+fn resolve_authorization(
+    settings: &mut Settings,
+    current: Option<&Settings>,
+) -> Result<(), Invalid> {
+    if let Some(given) = &settings.authorization {
+        let is_printable = given.0.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+        if !is_printable || given.0.len() > AUTHORIZATION_MAX {
+            return Err(Invalid::Webhook(
+                "authorization must be at most 4096 printable ASCII characters",
+            ));
+        }
+        settings.authorization.take_if(|given| given.0.is_empty());
+    } else if let Some(current) = current.filter(|current| current.authorization.is_some()) {
+        if current.url != settings.url {
+            return Err(Invalid::Webhook(
+                "to change url, set authorization again or remove it",
+            ));
+        }
+        settings.authorization.clone_from(&current.authorization);
+    }
+    Ok(())
+}
+
+fn named(caller: &Caller, id: u64) -> Named {
+    let by = caller.authority.clone();
+    Named { id, by }
+}
+
+/// # Errors
+/// The URL is invalid, or the caller may not read the subscribed changes.
+fn check(caller: &Caller, settings: &Settings) -> Result<(), ServiceError> {
+    let url = &settings.url;
+    let parsed: Option<Uri> = url.parse().ok().filter(|_| url.len() <= URL_MAX);
+    let parsed = parsed.filter(|uri| uri.scheme_str() == Some("https"));
+    let host = parsed.as_ref().and_then(Uri::authority);
+    // Anyone who can view the webhook would see a password in its URL.
+    let is_plain = host.is_some_and(|host| !host.as_str().contains('@') && !host.host().is_empty());
+    if !is_plain {
+        let rule = "url begins with https://, names a host, and has neither a user nor a password";
+        return Err(Invalid::Webhook(rule).into());
+    }
+    let mut scopes = settings.kinds.iter().map(|kind| kind.scope());
+    match scopes.find(|scope| !caller.has(*scope)) {
+        Some(scope) => Err(Refusal::LacksScope(scope).into()),
+        None => Ok(()),
+    }
+}

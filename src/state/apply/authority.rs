@@ -1,0 +1,263 @@
+//! Authorisation of commands. It is checked when the log entry is applied, so a caller cannot use
+//! permissions that an earlier entry revoked.
+//!
+//! Routes and pages also check scopes, to fail early. This check additionally prevents privilege
+//! escalation: a caller who can change accounts could otherwise take over an administrator's.
+
+use hearth_base::formats::{self, Since};
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::scopes::{Area, Scope};
+use serde::{Deserialize, Serialize};
+
+use crate::permissions::Rights;
+use crate::{
+    Command, Context, Facts, Question, Refusal, groups, keys, lockouts, properties, sessions, users,
+};
+
+/// Properties that control API access or protect passwords, including all keys below them. Only
+/// administrators may change them.
+const GUARDED: [&str; 5] = [
+    properties::ADMINS,
+    "adminConsole",
+    "plugin.restapi",
+    "plugin.userservice",
+    "sasl.scram-sha-1.server-secret",
+];
+
+/// Also guarded from format 2 on. A caller who can set the LDAP server can capture everyone's
+/// password.
+const GUARDED_LATER: [&str; 2] = ["ldap", properties::ADMIN_GROUP];
+
+/// Also guarded from format 3 on: authentication, self-registration, audit log retention, and the
+/// lists that grant administrative permissions in a service.
+const GUARDED_SINCE_3: [&str; 7] = [
+    "sasl",
+    "user.credentials",
+    "register.inband",
+    "register.password",
+    "securityAudit",
+    "xmpp.muc.sysadmin",
+    "xmpp.pubsub.sysadmin",
+];
+
+/// On whose behalf a command is proposed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Authority {
+    /// An administrator, a user acting on their own account, or the server.
+    #[default]
+    Full,
+    /// The API key with this name.
+    Key(String),
+    /// An unauthenticated client that registers an account.
+    Stranger,
+    /// The delegated administrator with this name.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Assistant(Localpart),
+}
+
+impl Authority {
+    /// The lookups that [`Self::check`] needs.
+    pub fn questions(&self, command: &Command, domain: &Domain) -> Vec<Question> {
+        if *self == Self::Full {
+            return Vec::new();
+        }
+        let mut questions = Vec::new();
+        for name in accounts(command) {
+            questions.extend([is_admin(&name, domain), Question::User(name)]);
+        }
+        questions.extend(groups(command).map(|name| Question::IsAdminGroup(name.clone())));
+        match self {
+            Self::Key(caller) => questions.push(Question::Key(caller.clone())),
+            Self::Assistant(caller) => questions.extend([
+                Question::User(caller.clone()),
+                Question::IsLocked(caller.clone()),
+            ]),
+            Self::Full | Self::Stranger => {}
+        }
+        if let Command::Keys(keys::Command::Rotate { name, .. }) = command {
+            questions.push(Question::Key(name.clone()));
+        }
+        questions
+    }
+
+    /// Checks that this caller may execute the command.
+    ///
+    /// # Errors
+    /// See [`Refusal`].
+    pub fn check(&self, command: &Command, facts: &Facts, cx: &Context) -> Result<(), Refusal> {
+        if *self == Self::Full {
+            return Ok(());
+        }
+        let accounts = accounts(command);
+        let is_admins = |name| facts.is(&is_admin(name, &cx.domain));
+        // Joining the administrators' group makes a user an administrator.
+        let makes_admins = |name: &String| facts.is(&Question::IsAdminGroup(name.clone()));
+        if groups(command).any(makes_admins) {
+            return Err(Refusal::AdministratorsOnly);
+        }
+        if accounts.iter().any(is_admins) || is_guarded(command, cx.format) {
+            return Err(Refusal::AdministratorsOnly);
+        }
+        let Some(own) = self.rights(facts, cx)? else {
+            return Ok(());
+        };
+        let needed = scopes(command);
+        let has_one = needed.iter().any(|scope| own.allow(*scope));
+        if let Some(first) = needed.first().filter(|_| cx.format >= 2 && !has_one) {
+            return Err(Refusal::LacksScope(*first));
+        }
+        // A caller who sets a delegated administrator's password can log in as them, bypassing an
+        // API key's rate limit.
+        let rights = |name| facts.user(name)?.rights.as_deref();
+        let mut theirs = accounts.iter().filter_map(rights);
+        let is_below = theirs.any(|theirs| own.rate.is_some() || !own.cover(theirs));
+        if is_below || given(command, facts).is_some_and(|rights| !own.cover(rights)) {
+            return Err(Refusal::BeyondRights);
+        }
+        Ok(())
+    }
+
+    /// The caller's current permissions. `None` if scopes do not apply: for full authority and for
+    /// self-registration.
+    fn rights<'f>(&self, facts: &'f Facts, cx: &Context) -> Result<Option<&'f Rights>, Refusal> {
+        let (rights, gone) = match self {
+            Self::Full | Self::Stranger => return Ok(None),
+            Self::Key(name) => {
+                let key = facts.key(name).filter(|key| !key.is_paused);
+                (key.map(|key| &key.rights), Refusal::KeyRevoked)
+            }
+            Self::Assistant(name) => {
+                let user = facts.user(name).filter(|_| !facts.is_locked(name));
+                (
+                    user.and_then(|user| user.rights.as_deref()),
+                    Refusal::NoAssistant,
+                )
+            }
+        };
+        let rights = rights.filter(|rights| !rights.are_over(cx.at));
+        rights.map(Some).ok_or(gone)
+    }
+}
+
+fn is_admin(name: &Localpart, domain: &Domain) -> Question {
+    Question::IsAdmin(BareJid::new(Some(name), domain))
+}
+
+/// The scopes that allow a command; any one of them is enough. Empty if it needs none.
+fn scopes(command: &Command) -> Vec<Scope> {
+    use sessions::Command::{Announce, Broadcast};
+    let write = |area| Scope { area, writes: true };
+    let area = match command {
+        // Erasing a user's data starts by locking the account.
+        Command::Users(users::Command::Delete(_)) | Command::Lockouts(_) => {
+            return [Area::Users, Area::Privacy].map(write).into();
+        }
+        Command::Users(users::Command::Entrust(_)) | Command::Keys(_) => Area::Keys,
+        Command::Users(_)
+        | Command::Cleanups(_)
+        | Command::Vcards(_)
+        | Command::Private(_)
+        | Command::Files(_) => Area::Users,
+        Command::Groups(_) => Area::Groups,
+        Command::Rosters(_) | Command::Blocks(_) => Area::Rosters,
+        Command::Services(_) | Command::Rooms(_) => Area::Rooms,
+        Command::Sessions(Broadcast(_) | Announce(_)) | Command::Messages(_) => Area::Messages,
+        Command::Sessions(_) | Command::Devices(_) => Area::Sessions,
+        Command::Properties(_) => Area::Properties,
+        Command::Nodes(_) | Command::Changes(_) => Area::Cluster,
+        Command::PubSub(_) => Area::PubSub,
+        // An audit note records something done outside the Raft log. A login or a webhook belongs
+        // to the caller. The lines of a job are checked one by one.
+        Command::Audit(_) | Command::Logins(_) | Command::Webhooks(_) | Command::Jobs(_) => {
+            return Vec::new();
+        }
+    };
+    vec![write(area)]
+}
+
+/// The accounts whose password, name, lockout or permissions the command changes.
+fn accounts(command: &Command) -> Vec<Localpart> {
+    match command {
+        Command::Users(users::Command::Create(new)) => {
+            new.iter().map(|user| user.username.clone()).collect()
+        }
+        Command::Users(users::Command::Rename { from, to, .. }) => vec![from.clone(), to.clone()],
+        Command::Users(users::Command::Entrust(trust)) => {
+            trust.jid.localpart().into_iter().collect()
+        }
+        Command::Users(
+            users::Command::Update { username: name, .. }
+            | users::Command::Delete(name)
+            | users::Command::Strengthen(users::Strengthening { username: name, .. }),
+        )
+        | Command::Lockouts(lockouts::Command::Lock(name) | lockouts::Command::Unlock(name)) => {
+            vec![name.clone()]
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The groups that a command names.
+fn groups(command: &Command) -> impl Iterator<Item = &String> {
+    use groups::Command::{Create, Delete, Join, JoinOnly, Leave, Update};
+    let named = match command {
+        Command::Groups(Create { name, .. } | Update { name, .. } | Delete(name)) => {
+            std::slice::from_ref(name)
+        }
+        Command::Groups(Join { groups, .. } | JoinOnly { groups, .. } | Leave { groups, .. }) => {
+            groups
+        }
+        _ => &[],
+    };
+    named.iter()
+}
+
+fn is_guarded(command: &Command, format: u8) -> bool {
+    use properties::Command::{Appoint, Delete, Seed, Set, Update};
+    let command = match command {
+        Command::Properties(command) => command,
+        // `Put` can set any account's password.
+        command => return matches!(command, Command::Users(users::Command::Put(_))),
+    };
+    match command {
+        Set { key, .. } | Update { key, .. } => {
+            let key = properties::canonical_key(key);
+            guarded(format).any(|guarded| is_below(key, guarded))
+        }
+        // Deleting a property also deletes everything below it.
+        Delete { key, .. } => {
+            guarded(format).any(|guarded| is_below(key, guarded) || is_below(guarded, key))
+        }
+        Seed(_) | Appoint(_) => true,
+    }
+}
+
+fn guarded(format: u8) -> impl Iterator<Item = &'static str> {
+    let later = GUARDED_LATER.into_iter().filter(move |_| format >= 2);
+    let since_3 = GUARDED_SINCE_3.into_iter().filter(move |_| format >= 3);
+    GUARDED.into_iter().chain(later).chain(since_3)
+}
+
+/// Whether only administrators can change this property.
+pub fn is_guarded_property(key: &str) -> bool {
+    guarded(formats::NEWEST).any(|guarded| is_below(key, guarded))
+}
+
+/// Whether `key` equals `other` or is below it.
+fn is_below(key: &str, other: &str) -> bool {
+    let rest = key.strip_prefix(other);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+/// The permissions that the command grants or gives access to.
+fn given<'c>(command: &'c Command, facts: &'c Facts) -> Option<&'c Rights> {
+    match command {
+        Command::Users(users::Command::Entrust(trust)) => trust.rights.as_ref(),
+        Command::Keys(
+            keys::Command::Create { rights, .. } | keys::Command::Update { rights, .. },
+        ) => Some(rights),
+        // The caller who rotates a key learns its secret.
+        Command::Keys(keys::Command::Rotate { name, .. }) => facts.key(name).map(|key| &key.rights),
+        _ => None,
+    }
+}

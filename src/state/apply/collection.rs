@@ -1,0 +1,246 @@
+//! The interface of a collection, which is one part of the replicated state.
+//!
+//! Collections do not call each other. A command declares lookups, which run before it, and
+//! afterwards other collections react to its effects.
+
+use hearth_base::clock::Timestamp;
+use hearth_base::formats;
+use hearth_base::jid::Domain;
+use serde::{Deserialize, Serialize};
+
+use crate::changes::{self, Touch};
+use crate::encoding::DecodeError;
+use crate::jobs::Batch;
+use crate::{Answer, Effect, Event, Facts, Item, Question, Refusal, Reply};
+
+/// The log entry that is being applied.
+#[derive(Clone, Debug)]
+pub struct Context {
+    /// Log index of the entry.
+    pub index: u64,
+    /// When the entry was proposed.
+    pub at: Timestamp,
+    /// The XMPP domain of the server.
+    pub domain: Domain,
+    /// The format of the entry. A behaviour change must be tied to a new format, because releases
+    /// that know only the old behaviour must get the same result from the same entry.
+    pub format: u8,
+}
+
+/// The records of a collection, as bytes.
+pub type Records<'a> = Box<dyn Iterator<Item = Vec<u8>> + Send + 'a>;
+
+/// A part of the replicated state. The same calls in the same order give the same state on every
+/// node.
+pub trait Collection: Clone + Default + Send + Sync + 'static {
+    type Command: Send + 'static;
+
+    /// The lookups in other collections that `command` depends on.
+    fn questions(command: &Self::Command) -> Vec<Question> {
+        let _ = command;
+        Vec::new()
+    }
+
+    /// Resolves a lookup for another collection.
+    fn answer(&self, question: &Question) -> Answer {
+        let _ = question;
+        Answer::Unknown
+    }
+
+    /// The input for an item's entity tag: everything about it that a client can read or change.
+    /// `None` if there is no such item.
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        let _ = item;
+        None
+    }
+
+    /// Executes a command, given the results of its lookups.
+    ///
+    /// # Errors
+    /// A [`Refusal`]; then nothing has changed.
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Self::Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal>;
+
+    /// Reacts to a change in another collection. See [`Effect`] for which collections follow which
+    /// effects.
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let _ = (cx, effect);
+        Output::default()
+    }
+
+    /// Starts tracking changes, if this collection appears in the change feed.
+    fn track(&mut self) {}
+
+    /// The items that have changed since [`Collection::track`].
+    fn touched(&mut self, cx: &Context) -> Vec<Touch> {
+        let _ = cx;
+        Vec::new()
+    }
+
+    /// What the changes since [`Collection::track`] mean for items of the feed that are computed from
+    /// several collections. Used from format 3 on.
+    fn derived_effects(&self, cx: &Context) -> Vec<Effect> {
+        let _ = cx;
+        Vec::new()
+    }
+
+    /// Runs `change` and adds the items that it touched to the output.
+    fn noting(
+        &mut self,
+        cx: &Context,
+        change: impl FnOnce(&mut Self) -> Result<Output, Refusal>,
+    ) -> Result<Output, Refusal> {
+        if cx.format < changes::FORMAT {
+            return change(self);
+        }
+        self.track();
+        let result = change(self);
+        let effects = match cx.format >= 3 {
+            true => self.derived_effects(cx),
+            false => Vec::new(),
+        };
+        let touched = self.touched(cx);
+        let mut output = result?;
+        output.effects.extend(effects);
+        output.touched.extend(touched);
+        Ok(output)
+    }
+
+    /// All records, in a deterministic order.
+    fn records(&self) -> Records<'_>;
+
+    /// Adds one record of [`Collection::records`].
+    ///
+    /// # Errors
+    /// The bytes are not such a record.
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError>;
+
+    /// Executes a task of a transaction. Table writes use the format of the entry.
+    fn perform(&mut self, cx: &Context, task: Task<Self::Command>) -> Report {
+        formats::within(cx.format, || match task {
+            Task::Answer(questions) => {
+                let answered = |question| {
+                    let answer = match &question {
+                        Question::Content(item) => Answer::Content(self.content(item)),
+                        question => self.answer(question),
+                    };
+                    (question, answer)
+                };
+                Report::Answers(questions.into_iter().map(answered).collect())
+            }
+            Task::Execute(command, facts) => {
+                Report::Output(self.noting(cx, |own| own.execute(cx, command, &facts)))
+            }
+            Task::Refuse(command, facts, refusal) => {
+                let tried = self.clone().execute(cx, command, &facts);
+                Report::Output(tried.and(Err(refusal)))
+            }
+            Task::Follow(effect) if effect.is_traffic() => {
+                Report::Output(Ok(self.on_effect(cx, effect)))
+            }
+            Task::Follow(effect) => {
+                Report::Output(self.noting(cx, |own| Ok(own.on_effect(cx, effect))))
+            }
+        })
+    }
+}
+
+/// The work that a transaction assigns to one collection.
+#[derive(Debug)]
+pub enum Task<C> {
+    Answer(Vec<Question>),
+    Execute(C, Facts),
+    /// Refuses a command. The collection's own refusal takes precedence (RFC 9110 §13.2.1).
+    Refuse(C, Facts, Refusal),
+    Follow(Effect),
+}
+
+impl<C> Task<C> {
+    pub fn is_change(&self) -> bool {
+        matches!(self, Self::Execute(..) | Self::Follow(_))
+    }
+}
+
+/// The result of a [`Task`].
+#[derive(Debug)]
+pub enum Report {
+    Answers(Vec<(Question, Answer)>),
+    Output(Result<Output, Refusal>),
+}
+
+/// The result of a change.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Output {
+    /// The reply to the proposer, if it is more than "done".
+    pub reply: Option<Reply>,
+    /// Changes that other collections must follow.
+    pub effects: Vec<Effect>,
+    /// Changes that clients may need to be notified of.
+    pub events: Vec<Event>,
+    pub ledger: Vec<LedgerPut>,
+    /// Adds to the audit entry what only the state knows, such as the old value.
+    pub note: Option<String>,
+    /// The old and new values of what the command changed. The audit log stores them separately
+    /// from the details.
+    pub changes: Option<String>,
+    /// [`Collection::perform`] adds the stored items that have changed.
+    pub touched: Vec<Touch>,
+    /// Further commands that are executed in the same entry.
+    pub batch: Option<Box<Batch>>,
+}
+
+impl Output {
+    pub fn with_effect(effect: Effect) -> Self {
+        Self {
+            effects: vec![effect],
+            ..Self::default()
+        }
+    }
+
+    pub fn with_event(event: Event) -> Self {
+        Self {
+            events: vec![event],
+            ..Self::default()
+        }
+    }
+
+    /// Adds the result of another change, except its reply.
+    pub fn append(&mut self, more: Self) {
+        self.effects.extend(more.effects);
+        self.events.extend(more.events);
+        self.ledger.extend(more.ledger);
+    }
+}
+
+/// An append-only table on disk, for data that is too large for memory. The state assigns keys from
+/// 1 and records which ones have expired. Only a retracted message is ever overwritten.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Ledger {
+    /// Entries of the audit log, by their number.
+    Audit,
+    /// Messages, by their number.
+    Archive,
+    /// PubSub payloads, by their number. Those that no item references any more may be deleted.
+    Payloads,
+    /// What each log entry has touched, by number.
+    Changes,
+}
+
+/// A new entry of a table. The write is idempotent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LedgerPut {
+    pub ledger: Ledger,
+    pub key: u64,
+    pub value: Vec<u8>,
+    /// The entry's secondary index keys, at most five. Only [`Ledger::Archive`] has them.
+    pub marks: Vec<Mark>,
+}
+
+/// A secondary index key: a hash shared by many archive entries, such as all those of one user.
+/// Readers recompute it to query the archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Mark(pub [u8; 16]);

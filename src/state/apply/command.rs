@@ -1,0 +1,81 @@
+//! The top-level command type, with one variant for each collection.
+//!
+//! Everything here is generated from the list of collections, so a new collection is known
+//! everywhere at once.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Collection, Effect, Facts, Question, Refusal, Task};
+
+macro_rules! commands {
+    ($($module:ident: $Collection:ident = $number:literal,)*) => {
+        /// Identifies a collection.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum CollectionId {
+            $($Collection = $number,)*
+        }
+
+        impl CollectionId {
+            pub const ALL: &[Self] = &[$(Self::$Collection,)*];
+        }
+
+        /// A command for one of the collections.
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        pub enum Command {
+            $(
+                #[doc = concat!("See `state::", stringify!($module), "::Command`.")]
+                $Collection(crate::$module::Command),
+            )*
+        }
+
+        impl Command {
+            /// The lookups in other collections that must run before the command is executed.
+            pub fn questions(&self) -> Vec<Question> {
+                match self {
+                    $(Self::$Collection(command) => crate::$module::$Collection::questions(command),)*
+                }
+            }
+        }
+
+        /// A step of a transaction: a task for one of the collections.
+        #[derive(Debug)]
+        pub enum Step {
+            $($Collection(Task<crate::$module::Command>),)*
+        }
+
+        impl Step {
+            pub fn answer(collection: CollectionId, questions: Vec<Question>) -> Self {
+                match collection {
+                    $(CollectionId::$Collection => Self::$Collection(Task::Answer(questions)),)*
+                }
+            }
+
+            pub fn execute(command: Command, facts: Facts) -> Self {
+                match command {
+                    $(Command::$Collection(command) => Self::$Collection(Task::Execute(command, facts)),)*
+                }
+            }
+
+            pub fn refuse(command: Command, facts: Facts, refusal: Refusal) -> Self {
+                match command {
+                    $(Command::$Collection(command) => Self::$Collection(Task::Refuse(command, facts, refusal)),)*
+                }
+            }
+
+            pub fn follow(collection: CollectionId, effect: Effect) -> Self {
+                match collection {
+                    $(CollectionId::$Collection => Self::$Collection(Task::Follow(effect)),)*
+                }
+            }
+
+            /// The collection that the step may change.
+            pub fn changes(&self) -> Option<CollectionId> {
+                match self {
+                    $(Self::$Collection(task) => task.is_change().then_some(CollectionId::$Collection),)*
+                }
+            }
+        }
+    };
+}
+
+collections!(commands);

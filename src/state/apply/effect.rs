@@ -1,0 +1,352 @@
+//! Effects: how a change in one collection propagates to others.
+//!
+//! Collections do not call each other. They report what happened, and the transaction delivers it
+//! to every collection that must react.
+
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
+use uuid::Uuid;
+
+use crate::CollectionId::{
+    self, Audit, Blocks, Changes, Cleanups, Devices, Files, Groups, Jobs, Keys, Lockouts, Logins,
+    Messages, Private, Properties, PubSub, Rooms, Rosters, Services, Sessions, Users, Vcards,
+};
+use crate::Mark;
+use crate::audit::NewEntry;
+use crate::blocks::Filtering;
+use crate::changes::{AffectedRosters, Touched};
+use crate::devices::DeviceLogin;
+use crate::jobs::Progress;
+use crate::messages::{Message, Place};
+use crate::permissions::Rights;
+use crate::pubsub::{Host, Revision, Split};
+use crate::rooms::{Address, GroupchatMessage};
+use crate::sessions::{Departure, EndReason, Session};
+
+/// Something that happened in one collection. Others react within the same log entry, and cannot
+/// refuse.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    UserDeleted(Localpart),
+    /// Data of a deleted account is left for a later entry.
+    CleanupPending(Localpart),
+    /// The next slice of a deleted account's data is removed.
+    CleanupContinued(Localpart),
+    UserRenamed {
+        from: Localpart,
+        to: Localpart,
+    },
+    UserLocked(Localpart),
+    UserUnlocked(Localpart),
+    PasswordChanged(Localpart),
+    /// The list of administrators has changed.
+    AdminsChanged {
+        before: Vec<BareJid>,
+        after: Vec<BareJid>,
+    },
+    /// A user is no longer a delegated administrator.
+    Dismissed(Localpart),
+    /// A delegated administrator has these permissions from now on.
+    Entrusted {
+        user: Localpart,
+        rights: Arc<Rights>,
+    },
+    SessionsEnded {
+        sessions: Vec<Arc<Session>>,
+        reason: EndReason,
+        departures: Vec<Departure>,
+    },
+    /// A session has moved to another node.
+    SessionMoved(Arc<Session>),
+    /// A client has become available, so it receives messages to its user's bare JID.
+    SessionAvailable(Arc<Session>),
+    /// This incarnation of a node has ended. Repeated while it still has sessions.
+    NodeGone {
+        node: Uuid,
+        incarnation: u64,
+    },
+    GroupDeleted(String),
+    /// The deleted group was bound to a directory entry. A later group of its name is a different one.
+    DirectoryGroupDeleted(Arc<str>),
+    GroupRenamed {
+        from: Arc<str>,
+        to: Arc<str>,
+        members: Vec<BareJid>,
+    },
+    /// Users have joined or left a group.
+    GroupChanged {
+        name: Arc<str>,
+        joined: Vec<BareJid>,
+        left: Vec<BareJid>,
+    },
+    /// Users have joined or left a group. These are the serials of their sessions.
+    SessionsRegrouped {
+        group: Arc<str>,
+        joined: Vec<u64>,
+        left: Vec<u64>,
+    },
+    /// Rooms have lost their last owner.
+    RoomsOrphaned(Vec<Address>),
+    /// Rooms without an owner get this one.
+    RoomsInherited {
+        rooms: Vec<Address>,
+        owner: BareJid,
+    },
+    /// A room needs a chat service, which is created if it is missing.
+    ServiceNeeded {
+        service: Domain,
+        name: String,
+    },
+    /// A room or the server has a message for a local name. A recipient who blocks the sender does
+    /// not get it.
+    MessageOffered(Arc<Message>),
+    /// The recipient of an offered message has privacy lists that depend on the roster.
+    FilterNeedsContact(Box<Filtering>),
+    /// The recipient of an offered message has privacy lists that depend on shared groups.
+    FilterNeedsGroups(Box<Filtering>),
+    /// An offered message goes to the sessions whose privacy lists allow it.
+    FilterReady(Box<Filtering>),
+    /// A session's active privacy list has been changed or cleared.
+    PrivacyListActivated {
+        jid: Jid,
+        name: Option<Arc<str>>,
+    },
+    PrivacyListRemoved {
+        owner: Localpart,
+        name: Arc<str>,
+    },
+    /// A message is addressed to a local name, which may or may not have an account.
+    MessageSent(Arc<Message>),
+    /// A message is for an account, which may be online.
+    MessageArrived(Arc<Message>),
+    /// A message goes to these sessions of a user. If there are none, it is stored offline.
+    MessageRouted {
+        user: Localpart,
+        message: Arc<Message>,
+        recipients: Vec<Arc<Session>>,
+        /// The sessions that get a carbon copy.
+        copied: Vec<Arc<Session>>,
+        /// See [`Effect::PrivateMessageSent`].
+        author: Option<Mark>,
+    },
+    /// An occupant has sent a private message to another occupant, who is in the room with these
+    /// clients.
+    PrivateMessageSent {
+        message: Arc<Message>,
+        clients: Vec<Jid>,
+        /// The index key under which the author finds the recipients' copies, which may lack the
+        /// author's real JID.
+        author: Option<Mark>,
+    },
+    /// An occupant has sent a message to a room. It is in the archive.
+    RoomMessageSent {
+        address: Address,
+        message: Arc<GroupchatMessage>,
+        /// See [`Message::stanza`].
+        stanza: Arc<str>,
+        /// Whether the text is a new subject.
+        is_subject: bool,
+        /// Whether the sender asked for it not to be stored.
+        is_transient: bool,
+        /// How many messages the history keeps.
+        keep: u32,
+    },
+    /// A message that a room's history still holds has been erased.
+    RoomMessageErased {
+        message: u64,
+        place: Place,
+    },
+    /// Messages to a room were replaced with tombstones.
+    RoomMessagesRetracted {
+        address: Address,
+        messages: Vec<u64>,
+        /// The times of those that set the subject.
+        subjects: Vec<Timestamp>,
+        /// The text that the history has in their place.
+        placeholder: Box<str>,
+    },
+    /// A room announces a moderation. The notice is in the archive.
+    RoomMessageModerated {
+        address: Address,
+        notice: Arc<GroupchatMessage>,
+        /// See [`Message::stanza`].
+        stanza: Arc<str>,
+        /// How many messages the history keeps.
+        keep: u32,
+    },
+    /// A room message migrated from another server is added to the room's history.
+    RoomMessageRestored {
+        address: Address,
+        message: Arc<GroupchatMessage>,
+        /// How many messages the history keeps.
+        keep: u32,
+    },
+    /// The messages of a session are in the log, up to this number.
+    MessagesAccepted {
+        from: Jid,
+        last: u64,
+    },
+    /// A room or node has sent messages on behalf of a user, which count towards the daily quota.
+    MessagesCharged {
+        user: Localpart,
+        bytes: u64,
+    },
+    /// Sessions are sent messages from the archive.
+    MessagesDelivered {
+        to: Vec<Jid>,
+        messages: Vec<u64>,
+    },
+    /// A user has received these messages, so they are no longer kept as offline messages.
+    MessagesReceived {
+        user: Localpart,
+        messages: Vec<u64>,
+    },
+    /// The cluster writes this format from now on. Data that older formats stored elsewhere is
+    /// migrated.
+    FormatRaised(u8),
+    /// PubSub items of an account or a room were changed through a legacy protocol.
+    ItemsRevised {
+        host: Host,
+        revision: Arc<Revision>,
+        /// Whether the change takes precedence over anything the account has published or
+        /// configured.
+        overrules: bool,
+    },
+    /// A user's avatar has been changed or removed. `avatar` is its SHA-1.
+    AvatarChanged {
+        user: Localpart,
+        avatar: Option<Arc<str>>,
+    },
+    /// A room's avatar has been changed or removed.
+    RoomPictureChanged(Address),
+    RoomEnded(Address),
+    /// A client has a new session and has identified its device.
+    DeviceLoggedIn {
+        user: Localpart,
+        login: Box<DeviceLogin>,
+        /// The serial of the session.
+        session: u64,
+    },
+    /// Devices of a user can no longer log in without a password. These are the serials of their last
+    /// sessions.
+    DevicesEnded {
+        user: Localpart,
+        sessions: Vec<u64>,
+    },
+    /// The command was executed, and the audit log gets its entry.
+    Audited(Box<NewEntry>),
+    /// A user's sessions and console logins end, forcing a new login.
+    Expelled(Localpart),
+    /// The LDAP directory has locked or unlocked an account.
+    ClosedByDirectory {
+        user: Localpart,
+        is_closed: bool,
+    },
+    /// A directory sync has changed a user's vCard.
+    VcardRenewed {
+        user: Localpart,
+        vcard: Arc<Split>,
+    },
+    /// These names have accounts now, by creation or by a rename. From format 3 on.
+    UsersCreated(Arc<[Localpart]>),
+    /// From format 3 on.
+    FullNamesChanged(Arc<[Localpart]>),
+    /// These new accounts see the groups that are shared with everybody. That changes their
+    /// subscription in the rosters that already have them.
+    PublicGroupsSeen(Arc<[Localpart]>),
+    /// Shared groups have changed these rosters.
+    RostersAffected(AffectedRosters),
+    /// Items have changed, and the feed gets its entry.
+    Touched(Box<Touched>),
+    /// Lines of a job were executed in this entry.
+    JobWentOn(Box<Progress>),
+    KeyDeleted(String),
+}
+
+impl Effect {
+    /// The collections that react to this effect, in order. No other one may.
+    pub fn followers(&self) -> &'static [CollectionId] {
+        match self {
+            Self::UserDeleted(_) | Self::UserRenamed { .. } => &[
+                Lockouts, Groups, Rosters, Vcards, Private, Blocks, Rooms, Messages, Properties,
+                Sessions, Logins, PubSub, Devices, Files, Keys, Jobs,
+            ],
+            Self::CleanupPending(_) => &[Cleanups],
+            Self::CleanupContinued(_) => &[Rosters, Rooms, PubSub],
+            Self::UserLocked(_) => &[Sessions, Logins, Devices, Keys],
+            Self::UserUnlocked(_) | Self::Entrusted { .. } => &[Keys],
+            Self::Expelled(_) => &[Sessions, Logins],
+            Self::ClosedByDirectory { .. } => &[Lockouts],
+            Self::PasswordChanged(_) => &[Logins, Devices],
+            Self::Dismissed(_) => &[Logins, Keys],
+            Self::AdminsChanged { .. } => &[Users, Logins, Keys],
+            Self::NodeGone { .. } | Self::DevicesEnded { .. } => &[Sessions],
+            Self::GroupChanged { .. } => &[Sessions, Properties],
+            Self::DeviceLoggedIn { .. } => &[Devices],
+            Self::SessionsEnded { .. } => &[Rooms, Messages],
+            Self::GroupDeleted(_)
+            | Self::SessionsRegrouped { .. }
+            | Self::SessionMoved(_)
+            | Self::RoomsInherited { .. }
+            | Self::RoomMessageSent { .. }
+            | Self::RoomMessageErased { .. }
+            | Self::RoomMessagesRetracted { .. }
+            | Self::RoomMessageModerated { .. }
+            | Self::RoomMessageRestored { .. }
+            | Self::RoomPictureChanged(_) => &[Rooms],
+            Self::RoomsOrphaned(_) | Self::DirectoryGroupDeleted(_) => &[Properties],
+            Self::GroupRenamed { .. } => &[Rooms, Properties],
+            Self::FormatRaised(_) => &[Properties, Changes],
+            Self::ServiceNeeded { .. } => &[Services],
+            Self::ItemsRevised { .. } | Self::RoomEnded(_) => &[PubSub],
+            Self::AvatarChanged { .. } | Self::VcardRenewed { .. } => &[Vcards],
+            Self::MessageOffered(_) => &[Blocks],
+            Self::FilterNeedsContact(_) => &[Rosters],
+            Self::FilterNeedsGroups(_) => &[Groups],
+            Self::FilterReady(_)
+            | Self::PrivacyListActivated { .. }
+            | Self::PrivacyListRemoved { .. } => &[Sessions],
+            Self::MessageSent(_) | Self::RostersAffected(_) => &[Users],
+            Self::MessageArrived(_)
+            | Self::PrivateMessageSent { .. }
+            | Self::MessagesAccepted { .. }
+            | Self::MessagesDelivered { .. } => &[Sessions],
+            Self::MessageRouted { .. }
+            | Self::SessionAvailable(_)
+            | Self::MessagesCharged { .. }
+            | Self::MessagesReceived { .. } => &[Messages],
+            Self::Audited(_) => &[Audit],
+            Self::UsersCreated(_) | Self::FullNamesChanged(_) => &[Groups],
+            Self::PublicGroupsSeen(_) => &[Rosters],
+            Self::Touched(_) => &[Changes],
+            Self::JobWentOn(_) | Self::KeyDeleted(_) => &[Jobs],
+        }
+    }
+
+    /// Whether this is pure message traffic. Such effects are too frequent to track changes for,
+    /// and none touches an item of the change feed.
+    pub fn is_traffic(&self) -> bool {
+        match self {
+            Self::RoomMessageSent { is_subject, .. } => !is_subject,
+            Self::RoomMessagesRetracted { subjects, .. } => subjects.is_empty(),
+            Self::SessionAvailable(_)
+            | Self::RoomMessageModerated { .. }
+            | Self::MessageOffered(_)
+            | Self::FilterNeedsContact(_)
+            | Self::FilterNeedsGroups(_)
+            | Self::FilterReady(_)
+            | Self::MessageSent(_)
+            | Self::MessageArrived(_)
+            | Self::MessageRouted { .. }
+            | Self::PrivateMessageSent { .. }
+            | Self::RoomMessageErased { .. }
+            | Self::MessagesAccepted { .. }
+            | Self::MessagesDelivered { .. }
+            | Self::MessagesCharged { .. }
+            | Self::MessagesReceived { .. } => true,
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Events: state changes that clients may need to be notified of.
+//!
+//! Events are never stored. Each node receives them in log order and notifies the clients that are
+//! connected to it.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use uuid::Uuid;
+
+use crate::Refusal;
+use crate::groups::Regrouping;
+use crate::messages::{Message, Sent};
+use crate::pubsub::Notice;
+use crate::rooms::{Address, Cause, Room, RoomEvent};
+use crate::rosters::{Subscription, SubscriptionStanza};
+use crate::sessions::{EndReason, Session};
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// Pin the state at this index, so that it can be compared with that of other nodes.
+    Marked,
+    UserCreated(Localpart),
+    UserDeleted(Localpart),
+    PropertyChanged(String),
+    /// A group has changed, and with it the rosters that it is shared with.
+    Regrouped(Arc<Regrouping>),
+    /// A contact was added, changed or removed.
+    RosterChanged {
+        owner: Localpart,
+        contact: BareJid,
+        /// The subscription before the change.
+        had: Subscription,
+    },
+    /// A presence subscription stanza is addressed to a user.
+    Subscription {
+        from: BareJid,
+        to: Localpart,
+        stanza: SubscriptionStanza,
+        /// Its child elements, as canonical XML.
+        children: Option<Arc<str>>,
+    },
+    /// Entries were added to or removed from a block list.
+    BlocksChanged {
+        owner: Localpart,
+        blocked: Vec<Jid>,
+        unblocked: Vec<Jid>,
+    },
+    /// A user's privacy lists have changed, or which of them apply.
+    PrivacyChanged {
+        owner: Localpart,
+        /// The lists that were created, changed or removed.
+        edited: Vec<Arc<str>>,
+    },
+    VcardChanged(Localpart),
+    /// A user's avatar has been changed or removed.
+    AvatarChanged(Localpart),
+    SessionOpened(Arc<Session>),
+    /// A session's presence has changed, including to unavailable.
+    PresenceChanged {
+        before: Arc<Session>,
+        session: Arc<Session>,
+    },
+    /// The session's node must close it, because its client has started a new one.
+    SessionReplaced(Arc<Session>),
+    SessionEnded {
+        session: Arc<Session>,
+        reason: EndReason,
+    },
+    /// The session has moved to another node.
+    SessionMoved {
+        before: Arc<Session>,
+        session: Arc<Session>,
+    },
+    /// A message between users. Every node gets it, because carbon copies may go to other clients
+    /// of either user.
+    Message(Arc<Sent>),
+    /// Offline messages for a client that has become available, or messages that another session
+    /// left undelivered.
+    MessagesWaited {
+        session: Arc<Session>,
+        /// Their numbers in the archive.
+        messages: Vec<u64>,
+    },
+    /// A message of this session cannot be delivered.
+    MessageRefused {
+        session: Arc<Session>,
+        message: Arc<Message>,
+        refusal: Refusal,
+    },
+    /// Something has happened to a PubSub node.
+    PubSub(Arc<Notice>),
+    /// A text for every session, available or not.
+    Broadcast {
+        subject: Option<Arc<str>>,
+        text: Arc<str>,
+    },
+    NodeUp {
+        node: Uuid,
+        incarnation: u64,
+    },
+    NodeDown {
+        node: Uuid,
+        incarnation: u64,
+    },
+    Room {
+        address: Address,
+        /// The room as it is after the event.
+        room: Arc<Room>,
+        event: RoomEvent,
+        cause: Cause,
+    },
+}

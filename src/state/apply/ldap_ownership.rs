@@ -1,0 +1,431 @@
+//! Rejects changes to data that the LDAP directory owns.
+//!
+//! The check runs when the entry is applied, so every protocol gets the same refusal. Users and
+//! groups that have left the directory can be deleted, and without a configured directory nothing
+//! is restricted.
+
+use std::collections::BTreeSet;
+
+use hearth_base::jid::{BareJid, Localpart};
+
+use crate::groups::{Command as Groups, Definition, Group, Role};
+use crate::lockouts::Command as Lockouts;
+use crate::users::{Changes, Command as Users, Entry, User};
+use crate::vcards::{Command as Vcards, SplitVcard};
+use crate::{Command, Facts, Question, Refusal};
+
+/// The lookups that [`check`] needs.
+pub fn questions(command: &Command) -> Vec<Question> {
+    let mut questions = Vec::new();
+    if let Some(name) = account(command) {
+        questions.push(Question::User(name.clone()));
+    }
+    if let Command::Groups(command) = command {
+        questions.extend(groups(command).map(|name| Question::Group(name.clone())));
+        if let Groups::JoinOnly { jid, .. } = command {
+            questions.push(Question::GroupsOf(jid.clone()));
+        }
+    }
+    if !questions.is_empty() {
+        questions.push(Question::HasDirectory);
+    }
+    questions
+}
+
+/// Refuses to change what the directory owns.
+///
+/// # Errors
+/// [`Refusal::InDirectory`]
+pub fn check(command: &Command, facts: &Facts) -> Result<(), Refusal> {
+    let owner = match command {
+        Command::Groups(command) => group_owner(command, facts),
+        command => account(command).and_then(|name| {
+            let user = facts.user(name)?;
+            let entry = user.entry.as_ref()?;
+            is_owned(command, user, entry).then_some(&*entry.dn)
+        }),
+    };
+    match owner.filter(|_| facts.is(&Question::HasDirectory)) {
+        Some(dn) => Err(Refusal::InDirectory(dn.to_string())),
+        None => Ok(()),
+    }
+}
+
+/// The account that the command changes, if the directory could own it.
+fn account(command: &Command) -> Option<&Localpart> {
+    match command {
+        Command::Users(Users::Update { username, .. } | Users::Rename { from: username, .. })
+        | Command::Users(Users::Delete(username))
+        | Command::Vcards(
+            Vcards::Set { username, .. }
+            | Vcards::Delete(username)
+            | Vcards::Split(SplitVcard { username, .. }),
+        )
+        | Command::Lockouts(Lockouts::Unlock(username)) => Some(username),
+        Command::PubSub(command) => command.portrayed(),
+        _ => None,
+    }
+}
+
+fn is_owned(command: &Command, user: &User, entry: &Entry) -> bool {
+    match command {
+        Command::Users(Users::Update { changes, .. }) => is_change(changes, user),
+        Command::Users(Users::Delete(_)) => entry.gone.is_none(),
+        Command::Vcards(Vcards::Split(new)) if new.vcard.keeps_rest() => entry.photo.is_some(),
+        Command::Vcards(_) => entry.has_vcard,
+        Command::PubSub(_) => entry.photo.is_some(),
+        Command::Lockouts(_) => entry.is_closed(),
+        _ => true,
+    }
+}
+
+/// Whether the update changes a field that the directory owns. User properties are local, and
+/// clients send the unchanged name and email along with them.
+fn is_change(changes: &Changes, user: &User) -> bool {
+    let differs = |new: &Option<Option<Box<str>>>, old: &Option<Box<str>>| {
+        new.as_ref().is_some_and(|new| new != old)
+    };
+    changes.verifier.is_some()
+        || differs(&changes.name, &user.name)
+        || differs(&changes.email, &user.email)
+}
+
+/// The groups that a command names.
+fn groups(command: &Groups) -> Box<dyn Iterator<Item = &String> + '_> {
+    match command {
+        Groups::Update { name, .. } | Groups::Delete(name) => Box::new(std::iter::once(name)),
+        Groups::Join { groups, .. }
+        | Groups::Leave { groups, .. }
+        | Groups::JoinOnly { groups, .. } => Box::new(groups.iter()),
+        Groups::Create { .. } | Groups::Renew(_) | Groups::Miss(_) | Groups::RenameEntry(_) => {
+            Box::new(std::iter::empty())
+        }
+    }
+}
+
+fn group_owner<'f>(command: &Groups, facts: &'f Facts) -> Option<&'f str> {
+    let mut named = groups(command).filter_map(|name| facts.group(name));
+    let is_owned = |group: &Group| {
+        let entry = group.entry.as_ref()?;
+        let is_owned = match command {
+            Groups::Update { definition, .. } => is_other(definition, group),
+            Groups::Delete(_) => entry.gone.is_none(),
+            Groups::Join { jid, .. } | Groups::JoinOnly { jid, .. } => group.role(jid).is_none(),
+            Groups::Leave { jid, .. } => group.role(jid).is_some(),
+            _ => false,
+        };
+        is_owned.then_some(())
+    };
+    let found = named.find(|group| is_owned(group).is_some());
+    let found = found.or_else(|| {
+        let Groups::JoinOnly { jid, groups } = command else {
+            return None;
+        };
+        let all = facts.groups_of(jid).iter();
+        let mut left = all.filter(|(name, _)| !groups.iter().any(|kept| **kept == **name));
+        left.find(|(_, group)| group.entry.is_some())
+            .map(|(_, group)| group)
+    });
+    found?.entry.as_ref().map(|entry| &*entry.dn)
+}
+
+/// Whether the definition changes a field that the directory owns. Sharing is local, and clients
+/// send the unchanged members along with it.
+fn is_other(definition: &Definition, group: &Group) -> bool {
+    let differs = |new: &Option<Vec<BareJid>>, role| {
+        let new = new.as_ref().map(|new| new.iter().collect::<BTreeSet<_>>());
+        new.is_some_and(|new| !new.into_iter().eq(group.with(role)))
+    };
+    let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
+    text(&definition.description) != text(&group.description)
+        || differs(&definition.members, Role::Member)
+        || differs(&definition.admins, Role::Admin)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::sync::Arc;
+
+    use hearth_base::secrets::Verifier;
+
+    use super::*;
+    use crate::groups::Renewed;
+    use crate::properties::{Command as Properties, DIRECTORY};
+    use crate::pubsub::config::{AVATAR_DATA, AVATAR_METADATA};
+    use crate::pubsub::{
+        Actor, Address, Change, Command as PubSub, Limits, NewItem, Order, Publication, Revision,
+        Setting, Split,
+    };
+    use crate::testing::{World, name};
+    use crate::users::{Person, Renewal, Verified};
+
+    fn mira(entry: Entry) -> Person {
+        Person {
+            username: name("mira"),
+            name: Some("Mira".into()),
+            email: None,
+            entry: Entry {
+                dn: "uid=mira".into(),
+                password: "1".into(),
+                ..entry
+            },
+            vcard: None,
+        }
+    }
+
+    fn renew(world: &mut World, person: Person) {
+        let people = vec![person];
+        let adopts = false;
+        let renewal = Renewal { people, adopts };
+        world.apply(Users::Renew(renewal)).outcome.unwrap();
+    }
+
+    fn world() -> World {
+        let mut world = World::with_users(&["bot"]);
+        let changes = Changes {
+            verifier: Some(Verifier::nobody(5000)),
+            ..Changes::default()
+        };
+        let username = name("bot");
+        let update = Users::Update { username, changes };
+        world.apply(update).outcome.unwrap();
+        let set = Properties::Set {
+            key: DIRECTORY.into(),
+            value: "ldap.example.org".into(),
+        };
+        world.apply(set).outcome.unwrap();
+        renew(&mut world, mira(Entry::default()));
+        let crew = Renewed {
+            name: "Crew".into(),
+            dn: "cn=Crew".into(),
+            id: None,
+            description: None,
+            joined: vec![BareJid::parse("mira@example.org").unwrap()],
+            left: Vec::new(),
+        };
+        world.apply(Groups::Renew(vec![crew])).outcome.unwrap();
+        world
+    }
+
+    fn update(changes: Changes) -> Command {
+        let username = name("mira");
+        Users::Update { username, changes }.into()
+    }
+
+    fn new_password() -> Command {
+        update(Changes {
+            verifier: Some(Verifier::nobody(5000)),
+            ..Changes::default()
+        })
+    }
+
+    #[test]
+    fn what_the_directory_owns_is_changed_there_alone() {
+        let mut world = world();
+        let jid = BareJid::parse("mira@example.org").unwrap();
+        let groups = vec!["Crew".to_owned()];
+        for command in [
+            new_password(),
+            update(Changes {
+                name: Some(None),
+                ..Changes::default()
+            }),
+            Users::Delete(name("mira")).into(),
+            Users::Rename {
+                from: name("mira"),
+                to: name("mara"),
+                given: "mara".into(),
+                changes: Changes::default(),
+            }
+            .into(),
+        ] {
+            let refused = Refusal::InDirectory("uid=mira".into());
+            assert_eq!(world.apply(command).outcome, Err(refused));
+        }
+        for command in [
+            Groups::Delete("Crew".into()),
+            Groups::Update {
+                name: "Crew".into(),
+                definition: Definition {
+                    members: Some(Vec::new()),
+                    ..Definition::default()
+                },
+            },
+            Groups::Leave {
+                jid: jid.clone(),
+                groups: groups.clone(),
+            },
+            Groups::JoinOnly {
+                jid,
+                groups: Vec::new(),
+            },
+            Groups::Join {
+                jid: BareJid::parse("bot@example.org").unwrap(),
+                groups,
+            },
+        ] {
+            let refused = Refusal::InDirectory("cn=Crew".into());
+            assert_eq!(world.apply(command).outcome, Err(refused));
+        }
+    }
+
+    #[test]
+    fn a_photo_there_overrules_what_its_owner_has_published_and_set() {
+        let mut world = world();
+        let photo: Arc<str> = "1f".repeat(20).into();
+        let limits = Limits {
+            payload: 100,
+            items: 9,
+            nodes: 9,
+            bytes: 1000,
+            subscribers: 9,
+        };
+        let publish = |options| {
+            PubSub::Publish(Publication {
+                address: Address::of_account(&name("mira"), AVATAR_METADATA),
+                by: Actor {
+                    user: BareJid::parse("mira@example.org").unwrap(),
+                    session: 0,
+                },
+                item: Some(NewItem {
+                    id: "own".into(),
+                    payload: "<metadata/>".into(),
+                }),
+                options,
+                limits,
+            })
+        };
+        let own = publish(vec![Setting::Persists(false)]);
+        world.apply(own).outcome.unwrap();
+        let change = |node: &str, payload: &str| Change {
+            node: node.into(),
+            id: Arc::clone(&photo),
+            was: Some(7), // a stale version
+            payload: Some(payload.into()),
+        };
+        let revision = Revision {
+            changes: vec![
+                change(AVATAR_DATA, "<data/>"),
+                change(AVATAR_METADATA, "<metadata><info/></metadata>"),
+            ],
+            session: 0,
+            settings: Vec::new(),
+            limits,
+        };
+        let mut person = mira(Entry {
+            photo: Some(Arc::clone(&photo)),
+            ..Entry::default()
+        });
+        person.vcard = Some(Arc::new(Split {
+            rest: None,
+            was: None,
+            revision: revision.into(),
+        }));
+        renew(&mut world, person);
+        assert_eq!(world.state.vcards.photo("mira"), Some(&photo));
+        let address = Address::of_account(&name("mira"), AVATAR_DATA);
+        let delete = PubSub::Delete(Order { address, by: None });
+        for command in [publish(Vec::new()), delete] {
+            let refused = Refusal::InDirectory("uid=mira".into());
+            assert_eq!(world.apply(command).outcome, Err(refused));
+        }
+        renew(&mut world, mira(Entry::default()));
+        world.apply(publish(Vec::new())).outcome.unwrap();
+    }
+
+    #[test]
+    fn what_is_kept_here_alone_can_be_changed() {
+        let mut world = world();
+        let changes = Changes {
+            name: Some(Some("Mira".into())),
+            properties: Some(vec![("desk".into(), "4".into())]),
+            ..Changes::default()
+        };
+        world.apply(update(changes)).outcome.unwrap();
+        let definition = Definition {
+            shared: true,
+            ..Definition::default()
+        };
+        let share = Groups::Update {
+            name: "Crew".into(),
+            definition,
+        };
+        world.apply(share).outcome.unwrap();
+        assert!(world.state.groups.get("Crew").unwrap().shared);
+        let lock = Lockouts::Lock(name("mira"));
+        world.apply(lock).outcome.unwrap();
+        let unlock = Lockouts::Unlock(name("mira"));
+        world.apply(unlock).outcome.unwrap();
+        assert!(!world.state.lockouts.contains("mira"));
+    }
+
+    #[test]
+    fn who_leaves_the_directory_is_locked_and_can_be_deleted() {
+        let mut world = world();
+        world
+            .apply(Users::Miss(vec![name("mira")]))
+            .outcome
+            .unwrap();
+        assert!(world.state.lockouts.contains("mira"));
+        let unlock = Lockouts::Unlock(name("mira"));
+        assert!(world.apply(unlock).outcome.is_err());
+        renew(&mut world, mira(Entry::default()));
+        assert!(
+            !world.state.lockouts.contains("mira"),
+            "the user is back in the directory"
+        );
+        world
+            .apply(Users::Miss(vec![name("mira")]))
+            .outcome
+            .unwrap();
+        world.apply(Users::Delete(name("mira"))).outcome.unwrap();
+        assert_eq!(world.state.users.of_directory(), 0);
+    }
+
+    #[test]
+    fn a_new_password_in_the_directory_ends_the_keys_of_the_old_one() {
+        let mut world = world();
+        let keys = Verifier::nobody(7000);
+        let verified = |password: &str| {
+            Users::Remember(Verified {
+                username: name("mira"),
+                password: password.into(),
+                verifier: Some(Verifier::nobody(7000)),
+                outdated: None,
+            })
+        };
+        let stored = |world: &World| {
+            let user = Arc::clone(world.state.users.get("mira").unwrap());
+            let verified = user.entry.as_ref().unwrap().verified;
+            (user.verifier == Verifier::nobody(7000), verified.is_some())
+        };
+        world.apply(verified("1")).outcome.unwrap();
+        assert_eq!(world.state.users.get("mira").unwrap().verifier, keys);
+        renew(&mut world, mira(Entry::default()));
+        assert_eq!(stored(&world), (true, true), "nothing new");
+        let mut person = mira(Entry::default());
+        person.entry.password = "2".into();
+        renew(&mut world, person);
+        assert_eq!(stored(&world), (false, false));
+        world.apply(verified("1")).outcome.unwrap();
+        assert_eq!(stored(&world), (false, false), "that was the old one");
+    }
+
+    #[test]
+    fn a_local_account_keeps_its_name_and_without_a_directory_all_are_local() {
+        let mut world = world();
+        let mut person = mira(Entry::default());
+        person.username = name("bot");
+        renew(&mut world, person);
+        assert!(world.state.users.get("bot").unwrap().entry.is_none());
+        let delete = Properties::Delete {
+            key: DIRECTORY.into(),
+            lenient: true,
+            refill: Vec::new(),
+        };
+        world.apply(delete).outcome.unwrap();
+        world.apply(new_password()).outcome.unwrap();
+        assert!(world.state.users.get("mira").unwrap().entry.is_none());
+    }
+}

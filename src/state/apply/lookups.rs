@@ -1,0 +1,280 @@
+//! Lookups: how a command reads other collections.
+//!
+//! A collection cannot see any other. So each command first declares its [`Question`]s, and is
+//! executed with their results as a [`Facts`]. Results are keyed by their lookup, so one cannot be
+//! mistaken for another.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Domain, Jid, Localpart};
+use uuid::Uuid;
+
+use crate::blocks::{self, Lists};
+use crate::devices::Shown;
+use crate::groups::{Group, Ties};
+use crate::keys::Key;
+use crate::quotas::{DailyUsage, QuotaLimits};
+use crate::rooms::{Address, Room};
+use crate::rosters::Contact;
+use crate::sessions::Session;
+use crate::users::User;
+use crate::{CollectionId, Item};
+
+/// A read from another collection.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Question {
+    /// The account of this name.
+    User(Localpart),
+    /// Whether this account is locked.
+    IsLocked(Localpart),
+    /// The group of this name.
+    Group(String),
+    /// All groups in which this JID is.
+    GroupsOf(BareJid),
+    /// How shared groups connect a local user with another JID.
+    Shared { user: BareJid, other: BareJid },
+    /// Whether a shared group appears in rosters under this display name.
+    HasTitle(String),
+    /// The room at this address.
+    Room(Address),
+    /// Whether there is a chat service on this domain.
+    HasService(Domain),
+    /// Whether the limit on chat services has been reached.
+    ServicesFull,
+    /// The session of this full JID.
+    Session(Jid),
+    /// All sessions of this user.
+    SessionsOf(Localpart),
+    /// Whether this incarnation of a node is up.
+    IsUp(Uuid, u64),
+    /// The privacy lists of a user, and whatever else is needed to apply them to `peer`.
+    Privacy { owner: BareJid, peer: BareJid },
+    /// An item of a user's stored roster.
+    Contact { owner: BareJid, contact: BareJid },
+    /// Whether this user of the server is an administrator.
+    IsAdmin(BareJid),
+    /// The API key of this name.
+    Key(String),
+    /// Whether this token of a user's device is still valid.
+    TokenCounts(Localpart, Uuid, Shown),
+    /// The input for an item's entity tag.
+    Content(Item),
+    /// Whether users come from an LDAP directory.
+    HasDirectory,
+    /// Whether the members of this group are administrators.
+    IsAdminGroup(String),
+    /// The welcome message for new accounts.
+    Welcome,
+    /// The message bytes that this user has sent.
+    DailyUsage(Localpart),
+    /// The deleted accounts that still have data.
+    PendingCleanups,
+}
+
+impl Question {
+    pub fn privacy(owner: &BareJid, peer: &BareJid) -> Self {
+        let (owner, peer) = (owner.clone(), peer.clone());
+        Self::Privacy { owner, peer }
+    }
+
+    /// Further lookups that depend on this one's result. Few accounts have privacy lists, so
+    /// messages to the others do not pay for the data that those need.
+    pub(crate) fn follow_up(&self, answer: &Answer) -> Vec<Self> {
+        match (self, answer) {
+            (Self::Privacy { owner, peer }, Answer::PrivacyLists(Some(lists))) => {
+                blocks::follow_up(owner, peer, lists)
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// The collection that resolves this lookup.
+    pub fn collection(&self) -> CollectionId {
+        match self {
+            Self::User(_) => CollectionId::Users,
+            Self::IsLocked(_) => CollectionId::Lockouts,
+            Self::Group(_) | Self::GroupsOf(_) | Self::Shared { .. } | Self::HasTitle(_) => {
+                CollectionId::Groups
+            }
+            Self::Room(_) => CollectionId::Rooms,
+            Self::HasService(_) | Self::ServicesFull => CollectionId::Services,
+            Self::Session(_) | Self::SessionsOf(_) => CollectionId::Sessions,
+            Self::IsUp(..) => CollectionId::Nodes,
+            Self::Privacy { .. } => CollectionId::Blocks,
+            Self::Contact { .. } => CollectionId::Rosters,
+            Self::IsAdmin(_) | Self::HasDirectory | Self::IsAdminGroup(_) | Self::Welcome => {
+                CollectionId::Properties
+            }
+            Self::PendingCleanups => CollectionId::Cleanups,
+            Self::DailyUsage(_) => CollectionId::Messages,
+            Self::Key(_) => CollectionId::Keys,
+            Self::TokenCounts(..) => CollectionId::Devices,
+            Self::Content(item) => item.collection(),
+        }
+    }
+}
+
+/// A group with its name.
+pub type NamedGroup = (Arc<str>, Arc<Group>);
+
+#[derive(Clone, Debug)]
+pub enum Answer {
+    Is(bool),
+    User(Option<Arc<User>>),
+    Group(Option<Arc<Group>>),
+    Groups(Vec<NamedGroup>),
+    Ties(Ties),
+    Contact(Option<Arc<Contact>>),
+    PrivacyLists(Option<Arc<Lists>>),
+    Room(Option<Arc<Room>>),
+    Session(Option<Arc<Session>>),
+    Sessions(Vec<Arc<Session>>),
+    Key(Option<Arc<Key>>),
+    Content(Option<Vec<u8>>),
+    Text(Option<String>),
+    DailyUsage(DailyUsage),
+    Names(imbl::OrdSet<Localpart>),
+    /// The lookup was meant for another collection.
+    Unknown,
+}
+
+/// The lookup results of one command.
+#[derive(Debug, Default)]
+pub struct Facts {
+    answers: Vec<(Question, Answer)>,
+    /// The limits that the command's log entry carries.
+    pub(crate) quotas: QuotaLimits,
+}
+
+impl From<QuotaLimits> for Facts {
+    fn from(quotas: QuotaLimits) -> Self {
+        let answers = Vec::new();
+        Self { answers, quotas }
+    }
+}
+
+impl Extend<(Question, Answer)> for Facts {
+    fn extend<T: IntoIterator<Item = (Question, Answer)>>(&mut self, answers: T) {
+        self.answers.extend(answers);
+        self.answers
+            .sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+    }
+}
+
+impl Facts {
+    pub(crate) fn get(&self, question: &Question) -> &Answer {
+        let found = self
+            .answers
+            .binary_search_by(|(asked, _)| asked.cmp(question));
+        debug_assert!(found.is_ok(), "{question:?} is used but was not declared");
+        found.map_or(&Answer::Unknown, |at| &self.answers[at].1)
+    }
+
+    pub(crate) fn is(&self, question: &Question) -> bool {
+        matches!(self.get(question), Answer::Is(true))
+    }
+
+    pub fn user(&self, name: &Localpart) -> Option<&Arc<User>> {
+        match self.get(&Question::User(name.clone())) {
+            Answer::User(user) => user.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub fn is_locked(&self, name: &Localpart) -> bool {
+        self.is(&Question::IsLocked(name.clone()))
+    }
+
+    pub fn group(&self, name: &str) -> Option<&Arc<Group>> {
+        match self.get(&Question::Group(name.to_owned())) {
+            Answer::Group(group) => group.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub fn groups_of(&self, jid: &BareJid) -> &[NamedGroup] {
+        match self.get(&Question::GroupsOf(jid.clone())) {
+            Answer::Groups(groups) => groups,
+            _ => &[],
+        }
+    }
+
+    /// See [`Question::Shared`].
+    pub fn ties(&self, user: &BareJid, other: &BareJid) -> Option<&Ties> {
+        let (user, other) = (user.clone(), other.clone());
+        match self.get(&Question::Shared { user, other }) {
+            Answer::Ties(ties) => Some(ties),
+            _ => None,
+        }
+    }
+
+    pub fn has_title(&self, title: &str) -> bool {
+        self.is(&Question::HasTitle(title.to_owned()))
+    }
+
+    pub fn room(&self, address: &Address) -> Option<&Arc<Room>> {
+        match self.get(&Question::Room(address.clone())) {
+            Answer::Room(room) => room.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub fn has_service(&self, domain: &Domain) -> bool {
+        self.is(&Question::HasService(domain.clone()))
+    }
+
+    pub fn services_full(&self) -> bool {
+        self.is(&Question::ServicesFull)
+    }
+
+    pub fn session(&self, jid: &Jid) -> Option<&Arc<Session>> {
+        match self.get(&Question::Session(jid.clone())) {
+            Answer::Session(session) => session.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub fn sessions_of(&self, user: &Localpart) -> &[Arc<Session>] {
+        match self.get(&Question::SessionsOf(user.clone())) {
+            Answer::Sessions(sessions) => sessions,
+            _ => &[],
+        }
+    }
+
+    pub fn key(&self, name: &str) -> Option<&Arc<Key>> {
+        match self.get(&Question::Key(name.to_owned())) {
+            Answer::Key(key) => key.as_ref(),
+            _ => None,
+        }
+    }
+
+    pub fn content(&self, item: &Item) -> Option<&[u8]> {
+        match self.get(&Question::Content(item.clone())) {
+            Answer::Content(content) => content.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// See [`Question::Welcome`].
+    pub fn welcome(&self) -> Option<&str> {
+        match self.get(&Question::Welcome) {
+            Answer::Text(text) => text.as_deref(),
+            _ => None,
+        }
+    }
+
+    pub fn is_cleanup_pending(&self, account: &Localpart) -> bool {
+        matches!(self.get(&Question::PendingCleanups), Answer::Names(all) if all.contains(account))
+    }
+
+    pub fn daily_usage(&self, user: &Localpart) -> DailyUsage {
+        match self.get(&Question::DailyUsage(user.clone())) {
+            Answer::DailyUsage(usage) => *usage,
+            _ => DailyUsage::default(),
+        }
+    }
+
+    pub fn is_up(&self, node: Uuid, incarnation: u64) -> bool {
+        self.is(&Question::IsUp(node, incarnation))
+    }
+}

@@ -1,0 +1,123 @@
+//! Entity tags and conditional requests (RFC 9110 §13).
+//!
+//! A tag is a keyed digest of an item's content. It is computed on demand, so nothing is stored for
+//! it.
+
+use hearth_base::formats;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::ScramHash;
+use serde::{Deserialize, Serialize};
+
+use crate::rooms::Address;
+use crate::{CollectionId, Facts, Question, State};
+
+/// A resource that has an entity tag.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Item {
+    User(Localpart),
+    Group(String),
+    /// A user's stored roster.
+    Roster(Localpart),
+    Vcard(Localpart),
+    /// The settings and affiliations of a room, without its occupants and history.
+    Room(Address),
+    Property(String),
+    Key(String),
+}
+
+impl Item {
+    pub fn collection(&self) -> CollectionId {
+        match self {
+            Self::User(_) => CollectionId::Users,
+            Self::Group(_) => CollectionId::Groups,
+            Self::Roster(_) => CollectionId::Rosters,
+            Self::Vcard(_) => CollectionId::Vcards,
+            Self::Room(_) => CollectionId::Rooms,
+            Self::Property(_) => CollectionId::Properties,
+            Self::Key(_) => CollectionId::Keys,
+        }
+    }
+}
+
+/// An entity tag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tag(pub [u8; 12]);
+
+/// The HMAC key for entity tags. Without a key, a tag would allow offline password guessing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TagKey(Vec<u8>);
+
+impl TagKey {
+    /// `secret` is the cluster key.
+    pub fn new(secret: &str) -> Self {
+        Self(ScramHash::Sha256.hmac(secret.as_bytes(), b"entity tags"))
+    }
+
+    /// The tag of an item with this content.
+    pub fn tag(&self, content: &[u8]) -> Tag {
+        let digest = ScramHash::Sha256.hmac(&self.0, content);
+        Tag(std::array::from_fn(|at| digest[at]))
+    }
+}
+
+/// The tags of a conditional header.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Tags {
+    /// `*`: matches any existing item.
+    Any,
+    These(Vec<Tag>),
+}
+
+impl Tags {
+    fn has(&self, current: Option<Tag>) -> bool {
+        match (self, current) {
+            (_, None) => false,
+            (Self::Any, Some(_)) => true,
+            (Self::These(tags), Some(tag)) => tags.contains(&tag),
+        }
+    }
+}
+
+/// What must be true of an item when a command is executed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Precondition {
+    /// `None`: the request names something that cannot exist.
+    pub item: Option<Item>,
+    pub key: TagKey,
+    /// `If-Match`
+    pub matches: Option<Tags>,
+    /// `If-None-Match`
+    pub none_matches: Option<Tags>,
+}
+
+impl Precondition {
+    pub fn question(&self) -> Option<Question> {
+        self.item.clone().map(Question::Content)
+    }
+
+    /// Whether it holds, given the result of its lookup.
+    pub fn holds(&self, facts: &Facts) -> bool {
+        let content = self.item.as_ref().and_then(|item| facts.content(item));
+        self.allows(content.map(|content| self.key.tag(content)))
+    }
+
+    /// Whether it holds in this state.
+    pub fn holds_in(&self, state: &State) -> bool {
+        let tag = |item| state.tag(&self.key, item);
+        self.allows(self.item.as_ref().and_then(tag))
+    }
+
+    fn allows(&self, current: Option<Tag>) -> bool {
+        let is_matched = |tags: &Tags| tags.has(current);
+        self.matches.as_ref().is_none_or(is_matched)
+            && !self.none_matches.as_ref().is_some_and(is_matched)
+    }
+}
+
+impl State {
+    /// The entity tag of an item, if it exists.
+    pub fn tag(&self, key: &TagKey, item: &Item) -> Option<Tag> {
+        let content = formats::within(self.nodes.format(), || self.content(item));
+        Some(key.tag(&content?))
+    }
+}

@@ -1,0 +1,186 @@
+//! Why a command was refused.
+//!
+//! Every node refuses the same commands. Each protocol maps these reasons to its own errors.
+
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::scopes::Scope;
+use serde::{Deserialize, Serialize};
+
+use crate::files;
+use crate::pubsub::Fault;
+use crate::quotas::QuotaExceeded;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Refusal {
+    #[error("the request id was used with another request")]
+    RequestMismatch,
+    /// The request may have been executed before, but its outcome is forgotten.
+    #[error("the request comes too late to be executed")]
+    TooLate,
+    #[error("the precondition failed")]
+    PreconditionFailed,
+    #[error("there are too many {0}")]
+    TooMany(String),
+
+    /// An API key cannot change who can call the API.
+    #[error("only administrators can do that")]
+    AdministratorsOnly,
+    #[error("the API key was deleted or has expired")]
+    KeyRevoked,
+    #[error("the caller cannot grant more permissions than they have")]
+    BeyondRights,
+    #[error("no such API key: {0}")]
+    KeyNotFound(String),
+    #[error("API key exists: {0}")]
+    KeyExists(String),
+
+    #[error("no such user: {0}")]
+    UserNotFound(String),
+    #[error("user exists: {0}")]
+    UserExists(String),
+    /// The recipient has blocked the sender.
+    #[error("blocked by the recipient")]
+    Blocked,
+    #[error("user is locked out: {0}")]
+    UserLocked(String),
+
+    #[error("no such property: {0}")]
+    PropertyNotFound(String),
+    #[error("too many properties")]
+    TooManyProperties,
+
+    #[error("no such group: {0}")]
+    GroupNotFound(String),
+    #[error("group exists: {0}")]
+    GroupExists(String),
+    #[error("group is full: {0}")]
+    GroupFull(String),
+
+    #[error("no such contact: {0}")]
+    ContactNotFound(BareJid),
+    #[error("contact exists: {0}")]
+    ContactExists(BareJid),
+    /// The contact comes from this shared group, or one of the contact's roster groups has its
+    /// name.
+    #[error("shared group: {0}")]
+    SharedGroup(String),
+    #[error("roster is full: {0}")]
+    RosterFull(Localpart),
+
+    /// Only full JIDs of this server's domain can have a session.
+    #[error("not the full JID of a client: {0}")]
+    NotASession(String),
+    #[error("session exists: {0}")]
+    SessionExists(String),
+    #[error("no such session: {0}")]
+    SessionNotFound(String),
+    #[error("too many sessions: {0}")]
+    TooManySessions(String),
+    #[error("node is not up: {0}")]
+    NodeNotUp(String),
+    #[error("too many nodes")]
+    TooManyNodes,
+
+    #[error("no such chat service: {0}")]
+    ServiceNotFound(String),
+    #[error("chat service exists: {0}")]
+    ServiceExists(String),
+    #[error("no such chat room: {0}")]
+    RoomNotFound(String),
+    /// The first owner may not create rooms, or the name is retired.
+    #[error("not allowed to create chat room {0}")]
+    RoomForbidden(String),
+    #[error("affiliations given twice: {0:?}")]
+    AffiliatesTwice(Vec<String>),
+    #[error("not a user and not a group: {0}")]
+    NotAnEntity(String),
+    #[error("the room would have no owner")]
+    LastOwner,
+    #[error("does not have this affiliation: {0}")]
+    NotAffiliated(String),
+
+    #[error("banned from the room")]
+    Banned,
+    #[error("only members may enter the room")]
+    MembersOnly,
+    #[error("the room is full")]
+    RoomFull,
+    #[error("the nickname is taken: {0}")]
+    NicknameTaken(String),
+    #[error("nicknames cannot be changed in the room")]
+    NicknameFixed,
+    #[error("not in the room")]
+    NotAnOccupant,
+    #[error("not allowed to speak in the room")]
+    NoVoice,
+    #[error("wrong room password")]
+    WrongPassword,
+    /// The role or affiliation is not high enough.
+    #[error("not privileged to do that in the room")]
+    NotPrivileged,
+    /// The action is never allowed, or not on a user with this affiliation.
+    #[error("not allowed in the room")]
+    NotAllowed,
+    #[error("users cannot ban themselves")]
+    OwnBan,
+
+    /// Migrated messages would be ordered after newer ones.
+    #[error("the archive has other messages already")]
+    #[serde(serialize_with = "Since::<2>::unit")]
+    ArchiveInUse,
+    /// The messages that precede these have not been imported.
+    #[error("messages are missing before these")]
+    #[serde(serialize_with = "Since::<2>::unit")]
+    MessagesMissing,
+    /// A PubSub request failed.
+    #[error(transparent)]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    PubSub(#[from] Fault),
+    /// An API key or a delegated administrator lacks this scope.
+    #[error("the caller lacks the scope {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    LacksScope(Scope),
+    #[error("the delegated administrator's permissions were revoked or have expired")]
+    #[serde(serialize_with = "Since::<2>::unit")]
+    NoAssistant,
+    #[error("already has all permissions as an administrator: {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    IsAdministrator(String),
+    /// The text is the distinguished name of the entry.
+    #[error("this is managed by the LDAP directory; change it there: {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    InDirectory(String),
+    #[error("is an administrator through the group {0}; remove the user from it")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    AdministratorByGroup(String),
+    #[error("there is no such webhook: {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    WebhookNotFound(u64),
+    /// The token that a client logged in with has since expired or been revoked, or was replayed.
+    #[error("the device's token is no longer valid")]
+    #[serde(serialize_with = "Since::<2>::unit")]
+    TokenEnded,
+    #[error("no such job: {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    JobNotFound(u64),
+    #[error("no such file: {0}")]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    FileNotFound(u64),
+    /// An upload was refused.
+    #[error(transparent)]
+    #[serde(serialize_with = "Since::<2>::variant")]
+    File(#[from] files::Fault),
+    #[error("the data of the deleted user {0} is still being removed; try again in a few seconds")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    CleanupPending(String),
+    #[error(transparent)]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    QuotaExceeded(#[from] QuotaExceeded),
+    #[error("no such privacy list: {0}")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    PrivacyListNotFound(String),
+    #[error("the privacy list {0} applies to another session")]
+    #[serde(serialize_with = "Since::<3>::variant")]
+    PrivacyListInUse(String),
+}

@@ -1,0 +1,335 @@
+//! Applies one log entry, in this order:
+//!
+//! 1. A retry gets the remembered outcome, and the remaining steps are skipped.
+//! 2. The command's lookups are resolved by other collections.
+//! 3. The caller's permissions and the precondition are checked.
+//! 4. The command is executed.
+//! 5. Other collections react to its effects.
+//! 6. The audit log and the change feed get their entries, and the outcome is remembered.
+//!
+//! For an entry that executes lines of a job, 2 to 6 are repeated for each line. Before format 3,
+//! the feed gets one merged entry for all lines.
+//!
+//! A [`Transaction`] yields one [`Step`] at a time and takes its result. The owner of the
+//! collections executes the steps: [`super::State`] directly, the actors through messages.
+
+use std::collections::VecDeque;
+
+use hearth_base::jid::Domain;
+
+use super::ldap_ownership;
+use crate::changes::{Origin, Touch, Touched, merged};
+use crate::jobs::Batch;
+use crate::requests::Requests;
+use crate::{
+    Authority, CollectionId, Command, Context, Effect, Event, Facts, Ledger, LedgerPut, LogEntry,
+    Outcome, Output, Precondition, Proposal, Question, Refusal, Reply, Report, RequestId, Step,
+    audit, cleanups,
+};
+
+/// An entry starts no further line of a job once it has produced this many events, effects and
+/// changes.
+const BATCH_OUTPUTS_MAX: usize = 4_000;
+/// An entry starts no further line of a job once it has written this many bytes to tables.
+const BATCH_BYTES_MAX: usize = 4 << 20;
+
+/// The result of applying one log entry.
+#[derive(Debug)]
+pub struct Applied {
+    /// The reply to the proposer.
+    pub outcome: Outcome,
+    /// The events to notify clients of, in order.
+    pub events: Vec<Event>,
+    pub ledger: Vec<LedgerPut>,
+}
+
+impl From<Outcome> for Applied {
+    fn from(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            events: Vec::new(),
+            ledger: Vec::new(),
+        }
+    }
+}
+
+/// A log entry that is being applied.
+#[derive(Debug)]
+pub struct Transaction {
+    pub cx: Context,
+    id: Option<RequestId>,
+    fingerprint: Option<[u8; 16]>,
+    questions: Vec<Question>,
+    facts: Facts,
+    command: Option<Command>,
+    precondition: Option<Box<Precondition>>,
+    authority: Authority,
+    effects: VecDeque<(CollectionId, Effect)>,
+    audit: Option<audit::NewEntry>,
+    touches: Vec<Touch>,
+    /// Attribution for the change feed.
+    origin: Origin,
+    /// How many touches of this entry are already in the feed.
+    touches_written: usize,
+    /// The remaining lines of a job.
+    batch: Option<Box<Batch>>,
+    /// How many events, effects and changes there were so far.
+    outputs: usize,
+    ledger_bytes: usize,
+    /// Whether a deleted account has data left, which the next line of a job must not see.
+    has_pending_cleanup: bool,
+    applied: Applied,
+}
+
+/// All lookups that a command needs, deduplicated.
+fn questions(
+    command: &Command,
+    authority: &Authority,
+    precondition: Option<&Precondition>,
+    domain: &Domain,
+) -> Vec<Question> {
+    let mut questions = command.questions();
+    questions.extend(authority.questions(command, domain));
+    questions.extend(ldap_ownership::questions(command));
+    questions.extend(cleanups::question(command));
+    questions.extend(precondition.and_then(Precondition::question));
+    questions.sort_unstable();
+    questions.dedup();
+    questions
+}
+
+impl Transaction {
+    /// Begins to apply the entry at `index`.
+    ///
+    /// # Errors
+    /// The entry is a retry and must not be executed. The error holds its outcome.
+    pub fn begin(index: u64, entry: LogEntry, requests: &Requests) -> Result<Self, Applied> {
+        if let Some(outcome) = requests.answer(&entry) {
+            return Err(outcome.into());
+        }
+        let format = entry.format;
+        let Proposal {
+            id,
+            fingerprint,
+            at,
+            domain,
+            audit,
+            command,
+            precondition,
+            authority,
+            quotas,
+        } = entry.proposal;
+        let questions = questions(&command, &authority, precondition.as_deref(), &domain);
+        Ok(Self {
+            cx: Context {
+                index,
+                at,
+                domain,
+                format,
+            },
+            id,
+            fingerprint,
+            questions,
+            facts: Facts::from(quotas),
+            command: Some(command),
+            precondition,
+            authority,
+            effects: VecDeque::new(),
+            audit,
+            touches: Vec::new(),
+            origin: Origin::default(),
+            touches_written: 0,
+            batch: None,
+            outputs: 0,
+            ledger_bytes: 0,
+            has_pending_cleanup: false,
+            applied: Ok(Reply::Done).into(),
+        })
+    }
+
+    /// The next step, until there is none.
+    pub fn next_step(&mut self) -> Option<Step> {
+        loop {
+            let step = self
+                .ask()
+                .or_else(|| self.execute())
+                .or_else(|| self.follow())
+                .or_else(|| self.write_audit())
+                .or_else(|| (self.cx.format >= 3).then(|| self.write_changes())?);
+            if step.is_some() {
+                return step;
+            }
+            if !self.begin_line() {
+                return self.write_changes();
+            }
+        }
+    }
+
+    /// Begins the next line of a job, once the previous one is complete. After the last line, the
+    /// job records their results.
+    fn begin_line(&mut self) -> bool {
+        let Some(mut batch) = self.batch.take() else {
+            return false;
+        };
+        let outcome = std::mem::replace(&mut self.applied.outcome, Ok(Reply::Done));
+        let Some(request) = batch.next(&outcome, self.has_room_for_line()) else {
+            let progress = Box::new(batch.into_progress(self.cx.format));
+            let effect = Effect::JobWentOn(progress);
+            self.effects.push_back((CollectionId::Jobs, effect));
+            return true;
+        };
+        let (command, precondition) = (request.command, request.precondition);
+        self.authority = batch.authority.clone();
+        self.questions = questions(
+            &command,
+            &self.authority,
+            precondition.as_deref(),
+            &self.cx.domain,
+        );
+        self.facts = Facts::default();
+        self.command = Some(command);
+        self.precondition = precondition;
+        self.audit = request.audit;
+        self.batch = Some(batch);
+        true
+    }
+
+    /// Before format 3, an entry executes all lines of its batch.
+    fn has_room_for_line(&self) -> bool {
+        let is_full = self.outputs >= BATCH_OUTPUTS_MAX || self.ledger_bytes >= BATCH_BYTES_MAX;
+        self.cx.format < 3 || !is_full && !self.has_pending_cleanup
+    }
+
+    /// Takes the trailing lookups that one collection can resolve together.
+    fn ask(&mut self) -> Option<Step> {
+        let collection = self.questions.last()?.collection();
+        let others = |question: &Question| question.collection() != collection;
+        let first = self
+            .questions
+            .iter()
+            .rposition(others)
+            .map_or(0, |at| at + 1);
+        Some(Step::answer(collection, self.questions.split_off(first)))
+    }
+
+    fn execute(&mut self) -> Option<Step> {
+        let command = self.command.take()?;
+        let facts = std::mem::take(&mut self.facts);
+        Some(match self.allow(&command, &facts) {
+            Ok(()) => Step::execute(command, facts),
+            Err(refusal) => Step::refuse(command, facts, refusal),
+        })
+    }
+
+    fn allow(&self, command: &Command, facts: &Facts) -> Result<(), Refusal> {
+        self.authority.check(command, facts, &self.cx)?;
+        ldap_ownership::check(command, facts)?;
+        cleanups::check(command, facts)?;
+        let precondition = self.precondition.as_ref();
+        if precondition.is_none_or(|one| one.holds(facts)) {
+            return Ok(());
+        }
+        Err(Refusal::PreconditionFailed)
+    }
+
+    fn follow(&mut self) -> Option<Step> {
+        let (collection, effect) = self.effects.pop_front()?;
+        Some(Step::follow(collection, effect))
+    }
+
+    /// Runs after all effects, so that the entry includes their notes.
+    fn write_audit(&mut self) -> Option<Step> {
+        let entry = Box::new(self.audit.take()?);
+        self.origin.audited = Some((entry.username.clone(), 0));
+        Some(Step::follow(CollectionId::Audit, Effect::Audited(entry)))
+    }
+
+    /// The last step of a request. Most requests have touched nothing.
+    fn write_changes(&mut self) -> Option<Step> {
+        let origin = std::mem::take(&mut self.origin);
+        if self.touches.is_empty() {
+            return None;
+        }
+        let touches = merged(std::mem::take(&mut self.touches));
+        let before = u32::try_from(self.touches_written).unwrap_or(u32::MAX);
+        self.touches_written += touches.len();
+        let touched = Box::new(Touched {
+            origin,
+            before,
+            touches,
+        });
+        Some(Step::follow(
+            CollectionId::Changes,
+            Effect::Touched(touched),
+        ))
+    }
+
+    /// Records the result of the last step.
+    pub fn record(&mut self, report: Report) {
+        match report {
+            Report::Answers(answers) => {
+                let raised = answers
+                    .iter()
+                    .flat_map(|(question, answer)| question.follow_up(answer));
+                self.questions.extend(raised);
+                self.questions.sort_unstable();
+                self.questions.dedup();
+                self.facts.extend(answers);
+            }
+            Report::Output(Ok(output)) => self.collect(output),
+            Report::Output(Err(refusal)) => {
+                self.applied.outcome = Err(refusal);
+                self.audit = None; // nothing has changed
+            }
+        }
+    }
+
+    fn collect(&mut self, output: Output) {
+        if let Some(reply) = output.reply {
+            self.applied.outcome = Ok(reply);
+        }
+        if let Some(entry) = &mut self.audit {
+            entry.changes = output.changes.or(entry.changes.take());
+            if let Some(note) = output.note {
+                entry.add_note(note);
+            }
+        }
+        self.outputs += output.events.len() + output.effects.len() + output.touched.len();
+        self.ledger_bytes += output
+            .ledger
+            .iter()
+            .map(|put| put.value.len())
+            .sum::<usize>();
+        self.touches.extend(output.touched);
+        self.batch = self.batch.take().or(output.batch);
+        for effect in output.effects {
+            if let Effect::UserRenamed { from, to } = &effect {
+                self.origin.renamed = Some((from.to_string(), to.to_string()));
+            }
+            if let Effect::GroupRenamed { from, to, .. } = &effect {
+                self.origin.renamed_group = Some((from.to_string(), to.to_string()));
+            }
+            self.has_pending_cleanup |= matches!(effect, Effect::CleanupPending(_));
+            let followers = effect.followers().iter();
+            self.effects
+                .extend(followers.map(|collection| (*collection, effect.clone())));
+        }
+        self.applied.events.extend(output.events);
+        let is_audit = |put: &&LedgerPut| put.ledger == Ledger::Audit;
+        if let Some((_, number)) = &mut self.origin.audited
+            && let Some(put) = output.ledger.iter().find(is_audit)
+        {
+            *number = put.key;
+        }
+        self.applied.ledger.extend(output.ledger);
+    }
+
+    /// Ends the transaction and remembers its outcome for retries.
+    pub fn finish(self, requests: &mut Requests) -> Applied {
+        if let Some(id) = self.id {
+            let outcome = self.applied.outcome.clone();
+            requests.remember(self.cx.index, id, self.fingerprint, outcome);
+        }
+        self.applied
+    }
+}

@@ -1,0 +1,334 @@
+//! Metadata and ownership of uploaded files (XEP-0363).
+//!
+//! The contents are stored on the nodes' disks under their hash, so the Raft log and memory hold
+//! only metadata.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use data_encoding::HEXLOWER;
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::Localpart;
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+
+use super::encoding::{self, DecodeError};
+use super::util::multimap::MultiMap;
+use super::{Collection, Context, Effect, Facts, Output, Question, Records, Refusal, Reply};
+
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+/// The random part of a file's URL. Anyone who knows it can read the file, so it is never logged.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct FileId(pub [u8; 16]);
+
+impl fmt::Debug for FileId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("FileId(***)")
+    }
+}
+
+/// SHA-256 of the bytes of a file. It is their name on disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct FileHash(pub [u8; 32]);
+
+/// Implements `Display` and `FromStr` in hexadecimal.
+macro_rules! hexadecimal {
+    ($($Type:ident),*) => {$(
+        impl fmt::Display for $Type {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str(&HEXLOWER.encode(&self.0))
+            }
+        }
+
+        impl FromStr for $Type {
+            type Err = ();
+
+            fn from_str(text: &str) -> Result<Self, ()> {
+                let bytes = HEXLOWER.decode(text.as_bytes()).map_err(drop)?;
+                bytes.try_into().map(Self).map_err(drop)
+            }
+        }
+    )*};
+}
+
+hexadecimal!(FileId, FileHash);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct File {
+    pub id: FileId,
+    pub owner: Localpart,
+    pub name: Box<str>,
+    /// Its media type, such as `image/jpeg`.
+    pub kind: Box<str>,
+    /// In bytes.
+    pub size: u64,
+    pub hash: FileHash,
+    pub uploaded: Timestamp,
+}
+
+/// Upload quotas in bytes. They come from system properties and travel in the command, so that all
+/// nodes apply the same values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Limits {
+    /// For all files together.
+    pub total: u64,
+    /// For the files that one user uploads within a day.
+    pub day: u64,
+}
+
+/// Why an upload is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Fault {
+    #[error("another file has this address")]
+    Taken,
+    #[error("there is no room for more files")]
+    Full,
+    /// The daily quota has room again at this time.
+    #[error("the daily upload quota is exceeded")]
+    DayFull(Timestamp),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    /// Registers a file that is stored on a quorum of nodes.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Add(Upload),
+    /// Removes files by their numbers. Replies with how many existed.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Remove(Vec<u64>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Upload {
+    pub file: File,
+    pub limits: Limits,
+}
+
+/// All uploaded files. A file's number is the log index of its entry, so newer files have greater
+/// numbers.
+#[derive(Clone, Debug, Default)]
+pub struct Files {
+    by_number: OrdMap<u64, Arc<File>>,
+    by_id: OrdMap<FileId, u64>,
+    by_owner: MultiMap<Localpart, u64>,
+    bytes: u64,
+}
+
+impl Files {
+    pub fn with_id(&self, id: &FileId) -> Option<&Arc<File>> {
+        self.by_number.get(self.by_id.get(id)?)
+    }
+
+    pub fn get(&self, number: u64) -> Option<&Arc<File>> {
+        self.by_number.get(&number)
+    }
+
+    /// All files with their numbers, the oldest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (u64, &Arc<File>)> {
+        self.by_number.iter().map(|(number, file)| (*number, file))
+    }
+
+    /// One user's files with their numbers.
+    pub fn of<'s>(&'s self, owner: &'s Localpart) -> impl Iterator<Item = (u64, &'s Arc<File>)> {
+        let numbers = self.by_owner.get(owner);
+        numbers.filter_map(|number| Some((*number, self.get(*number)?)))
+    }
+
+    pub fn len(&self) -> usize {
+        self.by_number.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.by_number.is_empty()
+    }
+
+    /// The distinct content hashes.
+    pub fn hashes(&self) -> BTreeSet<FileHash> {
+        self.by_number.values().map(|file| file.hash).collect()
+    }
+
+    /// The size of all files.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// A cheap check that nothing has changed. It may return false for equal sets.
+    pub fn is_same(&self, other: &Self) -> bool {
+        self.by_number.ptr_eq(&other.by_number)
+    }
+
+    /// Checks that a file of this size fits the quotas.
+    ///
+    /// # Errors
+    /// See [`Fault`].
+    pub fn admit(
+        &self,
+        owner: &Localpart,
+        size: u64,
+        limits: &Limits,
+        at: Timestamp,
+    ) -> Result<(), Fault> {
+        let recent = || {
+            let own = self.of(owner).map(|(_, file)| file);
+            own.filter(move |file| file.uploaded.later(DAY) > at)
+        };
+        let today = recent().fold(size, |sum, file| sum.saturating_add(file.size));
+        if let Some(mut beyond) = today.checked_sub(limits.day).filter(|beyond| *beyond > 0) {
+            let enough = recent().find(|file| {
+                beyond = beyond.saturating_sub(file.size);
+                beyond == 0
+            });
+            let since = enough.map_or(at, |file| file.uploaded);
+            return Err(Fault::DayFull(since.later(DAY)));
+        }
+        match self.bytes.saturating_add(size) > limits.total {
+            true => Err(Fault::Full),
+            false => Ok(()),
+        }
+    }
+
+    fn add(&mut self, cx: &Context, Upload { file, limits }: Upload) -> Result<(), Refusal> {
+        if let Some(known) = self.with_id(&file.id) {
+            // A client that did not receive the response retries the upload.
+            let is_same = (&known.owner, &known.hash) == (&file.owner, &file.hash);
+            return if is_same {
+                Ok(())
+            } else {
+                Err(Fault::Taken.into())
+            };
+        }
+        self.admit(&file.owner, file.size, &limits, cx.at)?;
+        self.insert(cx.index, file.into());
+        Ok(())
+    }
+
+    fn insert(&mut self, number: u64, file: Arc<File>) {
+        self.bytes = self.bytes.saturating_add(file.size);
+        self.by_id.insert(file.id, number);
+        self.by_owner.insert(file.owner.clone(), number);
+        self.by_number.insert(number, file);
+    }
+
+    fn remove(&mut self, number: u64) -> Option<Arc<File>> {
+        let file = self.by_number.remove(&number)?;
+        self.bytes = self.bytes.saturating_sub(file.size);
+        self.by_id.remove(&file.id);
+        self.by_owner.remove(&file.owner, &number);
+        Some(file)
+    }
+
+    /// Removes and returns all files of a user.
+    fn take(&mut self, owner: &Localpart) -> Vec<(u64, Arc<File>)> {
+        let numbers: Vec<u64> = self.by_owner.get(owner).copied().collect();
+        let taken = numbers.into_iter();
+        let taken = taken.filter_map(|number| Some((number, self.remove(number)?)));
+        taken.collect()
+    }
+}
+
+impl Collection for Files {
+    type Command = Command;
+
+    fn questions(command: &Command) -> Vec<Question> {
+        match command {
+            Command::Add(Upload { file, .. }) => vec![
+                Question::User(file.owner.clone()),
+                Question::IsLocked(file.owner.clone()),
+            ],
+            Command::Remove(_) => Vec::new(),
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        match command {
+            Command::Add(Upload { file, .. }) if facts.user(&file.owner).is_none() => {
+                Err(Refusal::UserNotFound(file.owner.to_string()))
+            }
+            Command::Add(Upload { file, .. }) if facts.is_locked(&file.owner) => {
+                Err(Refusal::UserLocked(file.owner.to_string()))
+            }
+            Command::Add(upload) => self.add(cx, upload).map(|()| Output::default()),
+            Command::Remove(numbers) => {
+                let removed = numbers.into_iter().filter_map(|number| self.remove(number));
+                Ok(Output {
+                    reply: Some(Reply::Count(removed.count() as u64)),
+                    ..Output::default()
+                })
+            }
+        }
+    }
+
+    fn on_effect(&mut self, _: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::UserDeleted(name) => drop(self.take(&name)),
+            Effect::UserRenamed { from, to } => {
+                for (number, file) in self.take(&from) {
+                    let owner = to.clone();
+                    let file = File {
+                        owner,
+                        ..File::clone(&file)
+                    };
+                    self.insert(number, file.into());
+                }
+            }
+            _ => {}
+        }
+        Output::default()
+    }
+
+    fn records(&self) -> Records<'_> {
+        Box::new(self.by_number.iter().map(|entry| encoding::record(&entry)))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        let (number, file) = encoding::decode(record)?;
+        self.insert(number, file);
+        Ok(())
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::testing::name;
+
+    pub fn file() -> impl Strategy<Value = File> {
+        let owner = prop::sample::select(vec!["ann", "bob", "cid"]).prop_map(name);
+        (0..9_u8, owner, 0..50_u64).prop_map(|(id, owner, size)| File {
+            id: FileId([id; 16]),
+            owner,
+            name: "a.txt".into(),
+            kind: "text/plain".into(),
+            size,
+            hash: FileHash([u8::try_from(size).unwrap_or_default(); 32]),
+            uploaded: Timestamp(1_700_000_000_000),
+        })
+    }
+
+    pub fn command() -> BoxedStrategy<Command> {
+        let limits = Limits {
+            total: 150,
+            day: 100,
+        };
+        prop_oneof![
+            3 => file().prop_map(move |file| Command::Add(Upload { file, limits })),
+            1 => prop::collection::vec(0..30_u64, 0..3).prop_map(Command::Remove),
+        ]
+        .boxed()
+    }
+}

@@ -1,0 +1,117 @@
+//! The replicated state machine: everything that the cluster agrees on, and the rules for changing
+//! it.
+//!
+//! Every node applies the same log entries in the same order and must arrive at the same bytes. So
+//! this code is deterministic: it uses no clocks, randomness, disks, sockets or other threads.
+//! Anything non-deterministic is decided before it enters the log.
+//!
+//! - A [`Collection`] is one part of the state, such as users or rooms, in its own module.
+//! - A [`Transaction`] applies one log entry: it decides which collection does what, and in which
+//!   order.
+//! - [`State`] holds all collections. Snapshots and checksums are built from its records.
+
+/// The list of all collections. It passes `$then!` one line for each: field and module name, type,
+/// and number.
+///
+/// Log entries identify a collection by its position in this list, and snapshots by its number, so
+/// new lines go only at the end.
+#[macro_export]
+macro_rules! collections {
+    ($then:ident) => {
+        $then! {
+            users: Users = 1,
+            lockouts: Lockouts = 2,
+            groups: Groups = 3,
+            rosters: Rosters = 4,
+            vcards: Vcards = 5,
+            services: Services = 6,
+            rooms: Rooms = 7,
+            sessions: Sessions = 8,
+            messages: Messages = 9,
+            properties: Properties = 10,
+            audit: Audit = 11,
+            nodes: Nodes = 12,
+            private: Private = 13,
+            blocks: Blocks = 14,
+            logins: Logins = 15,
+            keys: Keys = 16,
+            pubsub: PubSub = 17,
+            changes: Changes = 18,
+            webhooks: Webhooks = 19,
+            devices: Devices = 20,
+            jobs: Jobs = 21,
+            files: Files = 22,
+            cleanups: Cleanups = 23,
+        }
+    };
+}
+
+mod apply;
+pub mod audit;
+pub mod blocks;
+pub mod changes;
+pub mod cleanups;
+pub mod devices;
+mod diff;
+pub mod files;
+pub mod groups;
+pub mod jobs;
+pub mod keys;
+pub mod lockouts;
+pub mod logins;
+pub mod messages;
+pub mod nodes;
+pub mod permissions;
+pub mod private;
+pub mod properties;
+pub mod pubsub;
+pub mod rooms;
+pub mod rosters;
+pub mod services;
+pub mod sessions;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+pub mod users;
+mod util;
+pub mod vcards;
+pub mod webhooks;
+
+pub mod affiliations;
+pub mod budget;
+pub mod encoding;
+pub mod quotas;
+mod replicated_state;
+pub mod requests;
+
+#[cfg(test)]
+mod tests;
+
+pub use apply::authority::{Authority, is_guarded_property};
+pub use apply::collection::{
+    Collection, Context, Ledger, LedgerPut, Mark, Output, Records, Report, Task,
+};
+pub use apply::command::{CollectionId, Command, Step};
+pub use apply::effect::Effect;
+pub use apply::event::Event;
+pub use apply::lookups::{Answer, Facts, Question};
+pub use apply::precondition::{Item, Precondition, Tag, TagKey, Tags};
+pub use apply::proposal::{LogEntry, Proposal, RequestId};
+pub use apply::refusal::Refusal;
+pub use apply::transaction::{Applied, Transaction};
+pub use replicated_state::{Checksum, State};
+use serde::{Deserialize, Serialize};
+
+/// The reply to an accepted command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Reply {
+    Done,
+    /// How many items the command changed or reached.
+    Count(u64),
+    /// For each item of a bulk command, in order: why it was refused, if it was.
+    Each(Vec<Option<Refusal>>),
+    /// The number of what was created: the serial of a session, the incarnation of a node.
+    Number(u64),
+}
+
+/// The outcome of a proposal, the same on every node.
+pub type Outcome = Result<Reply, Refusal>;

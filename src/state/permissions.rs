@@ -1,0 +1,102 @@
+//! The permissions of a delegated administrator or an API key.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use hearth_base::addresses::AddressList;
+use hearth_base::clock::Timestamp;
+use hearth_base::scopes::Scope;
+use serde::{Deserialize, Serialize};
+
+/// An API key's rate limit: requests per time window, across all nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rate {
+    pub requests: u32,
+    pub seconds: u32,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rights {
+    pub scopes: BTreeSet<Scope>,
+    /// When they expire.
+    pub expires: Option<Timestamp>,
+    /// The client addresses that may use them, as in [`AddressList::parse`]. Empty: any address.
+    pub addresses: String,
+    /// Only API keys have a rate limit.
+    pub rate: Option<Rate>,
+}
+
+impl Rights {
+    pub fn allow(&self, scope: Scope) -> bool {
+        self.scopes.iter().any(|own| own.includes(scope))
+    }
+
+    /// Whether they are valid at this time and from this address.
+    pub fn count(&self, at: Timestamp, from: IpAddr) -> bool {
+        !self.are_over(at) && AddressList::parse(&self.addresses).allows(from)
+    }
+
+    pub fn are_over(&self, at: Timestamp) -> bool {
+        self.expires.is_some_and(|end| end <= at)
+    }
+
+    pub fn end(&mut self, at: Timestamp) {
+        self.expires = Some(self.expires.map_or(at, |end| end.min(at)));
+    }
+
+    /// Reduces them to what `to` also allows. If nothing is left, they expire.
+    pub fn narrow(&mut self, to: &Self, at: Timestamp) {
+        let kept = |scope: &Scope| {
+            let reading = Scope {
+                writes: false,
+                ..*scope
+            };
+            [*scope, reading].into_iter().find(|scope| to.allow(*scope))
+        };
+        self.scopes = self.scopes.iter().filter_map(kept).collect();
+        self.expires = self.expires.into_iter().chain(to.expires).min();
+        let [own, theirs] = [&self.addresses, &to.addresses].map(|list| AddressList::parse(list));
+        if own.covers(&theirs) {
+            self.addresses.clone_from(&to.addresses);
+        } else if !theirs.covers(&own) {
+            self.scopes.clear();
+        }
+        if self.scopes.is_empty() {
+            self.end(at);
+        }
+    }
+
+    /// Whether these permissions include all of `other`. Rate limits are not compared, because a
+    /// key that grants permissions has none.
+    pub fn cover(&self, other: &Self) -> bool {
+        let ends_before = |end: Timestamp| other.expires.is_some_and(|other| other <= end);
+        other.scopes.iter().all(|scope| self.allow(*scope))
+            && self.expires.is_none_or(ends_before)
+            && AddressList::parse(&self.addresses).covers(&AddressList::parse(&other.addresses))
+    }
+}
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary {
+    use hearth_base::scopes::Area;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    pub fn rights() -> impl Strategy<Value = Rights> {
+        let scope = (prop::sample::select(Area::ALL.to_vec()), any::<bool>());
+        let scope = scope.prop_map(|((area, _), writes)| Scope { area, writes });
+        (
+            prop::collection::btree_set(scope, 0..3),
+            prop::option::of((0..9_i64).prop_map(Timestamp)),
+            prop::sample::select(vec!["", "10.0.0.0/8", "10.1.0.0/16, ::1"]),
+            prop::option::of((1..9_u32, 1..9_u32)),
+        )
+            .prop_map(|(scopes, expires, addresses, rate)| Rights {
+                scopes,
+                expires,
+                addresses: addresses.into(),
+                rate: rate.map(|(requests, seconds)| Rate { requests, seconds }),
+            })
+    }
+}

@@ -1,0 +1,555 @@
+//! System properties: settings that administrators change while the server runs.
+//!
+//! Only values that were set are here. Each version of the server has its own list of properties
+//! and defaults.
+
+#[cfg(any(test, feature = "testing"))]
+pub mod arbitrary;
+pub mod boolean;
+mod group_references;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Domain};
+use imbl::OrdSet;
+use serde::{Deserialize, Serialize};
+
+use super::changes::{Kind, Touch, TrackedMap, touches};
+use super::encoding::{self, DecodeError};
+use super::{
+    Answer, Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal,
+    Reply,
+};
+
+/// The bare JIDs of the administrators, comma-separated. If it is empty, the account `admin` is the
+/// only one.
+pub const ADMINS: &str = "admin.authorizedJIDs";
+
+/// The name of a group whose members are also administrators. The key is Openfire's.
+pub const ADMIN_GROUP: &str = "provider.group.groupBasedAdminProvider.groupName";
+
+/// Lists of user and group JIDs that grant permissions in the MUC and PubSub services.
+pub const MUC_CREATORS: &str = "xmpp.muc.create.jid";
+pub const MUC_SYSADMINS: &str = "xmpp.muc.sysadmin.jid";
+pub const PUBSUB_CREATORS: &str = "xmpp.pubsub.create.jid";
+pub const PUBSUB_SYSADMINS: &str = "xmpp.pubsub.sysadmin.jid";
+pub const JID_LISTS: [&str; 4] = [
+    MUC_CREATORS,
+    MUC_SYSADMINS,
+    PUBSUB_CREATORS,
+    PUBSUB_SYSADMINS,
+];
+
+/// Openfire's property for the secret that derives the salts of nonexistent accounts. Hearth uses
+/// it to seed the [cluster key](Properties::cluster_key).
+pub const CLUSTER_KEY: &str = "sasl.scram-sha-1.server-secret.nonexistent-users";
+
+/// Openfire's property for the LDAP servers. If it is unset, there is no directory.
+pub const DIRECTORY: &str = "ldap.host";
+
+/// Openfire's properties for the welcome message to new accounts: whether it is sent, and its text.
+pub const WELCOME_ENABLED: &str = "registration.welcome.enabled";
+pub const WELCOME: &str = "registration.welcome.message";
+
+/// The longest key, in characters.
+pub const KEY_MAX: usize = 255;
+/// The longest value, in characters.
+pub const VALUE_MAX: usize = 16_384;
+/// How many properties can be stored.
+pub const PROPERTIES_MAX: usize = 10_000;
+/// The longest value in the audit log, in characters. A longer one is truncated.
+const NOTED_MAX: usize = 1000;
+
+/// A stored property.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stored {
+    pub value: String,
+    /// Whether Openfire would encrypt it. Such values are masked when read.
+    pub encrypted: bool,
+    /// Marks internal state, such as the cluster key, that is not a property. Set only in snapshot
+    /// records.
+    #[serde(with = "Since::<2>")]
+    hidden: bool,
+}
+
+impl Stored {
+    pub fn new(value: String, encrypted: bool) -> Self {
+        Self {
+            value,
+            encrypted,
+            hidden: false,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Command {
+    Set {
+        key: String,
+        value: String,
+    },
+    /// Sets a property that exists.
+    Update {
+        key: String,
+        value: String,
+        /// Whether it exists even if it is not stored.
+        registered: bool,
+    },
+    /// Deletes a stored property and all below it (`key.*`). Replies with how many.
+    Delete {
+        key: String,
+        /// Whether it may be missing.
+        lenient: bool,
+        /// New values for properties that need one, if they are among those deleted.
+        refill: Vec<(String, String)>,
+    },
+    /// Sets those properties that are not stored yet.
+    Seed(Vec<(String, String)>),
+    /// Grants or revokes the administrator role.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Appoint(Appointment),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Appointment {
+    pub jid: BareJid,
+    pub is_admin: bool,
+}
+
+/// The key as it is stored: without one dot at its end, then without white space around it.
+pub fn canonical_key(key: &str) -> &str {
+    key.strip_suffix('.').unwrap_or(key).trim()
+}
+
+/// Whether the key names a password or secret. Such values cannot be read back.
+pub fn is_secret(key: &str) -> bool {
+    let key = key.to_lowercase();
+    ["passwd", "password", "cookiekey", "secret", "masterkey"]
+        .iter()
+        .any(|word| key.contains(word))
+}
+
+/// All stored properties.
+#[derive(Clone, Debug, Default)]
+pub struct Properties {
+    stored: TrackedMap<String, Stored>,
+    /// See [`Properties::cluster_key`]. In format 1 it is a property that can be deleted.
+    key: Option<Arc<str>>,
+    /// The members of the group that [`ADMIN_GROUP`] names.
+    group: OrdSet<BareJid>,
+}
+
+impl Properties {
+    pub fn get(&self, key: &str) -> Option<&Stored> {
+        self.stored.get(key)
+    }
+
+    pub fn value(&self, key: &str) -> Option<&str> {
+        self.stored.get(key).map(|stored| stored.value.as_str())
+    }
+
+    /// The welcome message for new accounts.
+    fn welcome(&self) -> Option<&str> {
+        let is_on = self.value(WELCOME_ENABLED) == Some("true");
+        let text = self.value(WELCOME).filter(|_| is_on);
+        text.filter(|text| !text.trim().is_empty())
+    }
+
+    /// Formats 1 and 2 send a welcome message only for a lowercase `true`. From format 3 on, other
+    /// spellings are stored as that one.
+    fn normalize_welcome(&mut self) {
+        let value = self.value(WELCOME_ENABLED);
+        if value.is_some_and(|value| value != "true" && boolean::is_true(value)) {
+            self.set(WELCOME_ENABLED.into(), "true".into());
+        }
+    }
+
+    /// The cluster's secret, which no interface shows or changes. Entity tags, occupant ids and the
+    /// salts of nonexistent accounts are derived from it.
+    pub fn cluster_key(&self) -> &str {
+        let key = self.key.as_deref();
+        key.or_else(|| self.value(CLUSTER_KEY)).unwrap_or_default()
+    }
+
+    /// The server's administrators: those listed (or else the account `admin`), plus the members of
+    /// the admin group.
+    pub fn admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+        self.appointed(domain).chain(self.group.iter().cloned())
+    }
+
+    /// [`Properties::admins`] for display: a user who is both listed and in the group appears once.
+    pub fn distinct_admins<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+        let mut seen = std::collections::BTreeSet::new();
+        self.admins(domain)
+            .filter(move |jid| seen.insert(jid.clone()))
+    }
+
+    /// Whether a local user is one of [`Properties::admins`]. This runs on every request, so names
+    /// that are already in canonical form are not parsed.
+    pub fn is_admin(&self, jid: &BareJid) -> bool {
+        let is_same = |name: &str| {
+            name == jid.as_str() || BareJid::parse(name).is_ok_and(|listed| listed == *jid)
+        };
+        let mut listed = self.listed_admins().peekable();
+        let is_listed = match listed.peek() {
+            Some(_) => listed.any(is_same),
+            None => jid.node() == Some("admin"),
+        };
+        is_listed || self.group.contains(jid)
+    }
+
+    /// The group that makes this user an administrator, if one does.
+    pub fn admin_group_of(&self, jid: &BareJid) -> Option<&str> {
+        self.value(ADMIN_GROUP).filter(|_| self.group.contains(jid))
+    }
+
+    fn appointed<'a>(&'a self, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+        appointed(self.value(ADMINS), domain)
+    }
+
+    /// The account that is the only administrator because no list names any.
+    pub fn implied_admin(&self, domain: &Domain) -> Option<BareJid> {
+        implied_admin(self.value(ADMINS), domain)
+    }
+
+    fn listed_admins(&self) -> impl Iterator<Item = &str> {
+        listed_admins(self.value(ADMINS))
+    }
+
+    /// Whether users come from an LDAP directory.
+    pub fn has_directory(&self) -> bool {
+        self.value(DIRECTORY)
+            .is_some_and(|hosts| !hosts.trim().is_empty())
+    }
+
+    /// All stored properties, by key.
+    pub fn iter(&self) -> impl Iterator<Item = (&String, &Stored)> {
+        self.stored.iter()
+    }
+
+    fn set(&mut self, key: String, value: String) -> Event {
+        let encrypted = self.stored.get(&key).is_some_and(|old| old.encrypted);
+        self.stored
+            .insert(key.clone(), Stored::new(value, encrypted));
+        Event::PropertyChanged(key)
+    }
+
+    /// Sets a property, and notes its old value for the audit log.
+    fn change(&mut self, key: String, value: String) -> Result<Output, Refusal> {
+        let old = self.stored.get(&key);
+        if old.is_none() && self.stored.len() >= PROPERTIES_MAX {
+            return Err(Refusal::TooManyProperties);
+        }
+        let masked = is_secret(&key) || old.is_some_and(|old| old.encrypted);
+        let was = old.map_or_else(|| "not set".into(), |old| quoted(&old.value, masked));
+        let is = quoted(&value, masked);
+        Ok(Output {
+            note: Some(format!("old value = {was}\nnew value = {is}")),
+            changes: Some(format!("value: {was} → {is}")),
+            ..Output::with_event(self.set(key, value))
+        })
+    }
+
+    fn delete(&mut self, key: &str, refill: Vec<(String, String)>) -> Output {
+        let gone = self.with_below(key);
+        for key in &gone {
+            self.stored.remove(key);
+        }
+        let below: Vec<&str> = gone
+            .iter()
+            .map(String::as_str)
+            .filter(|other| *other != key)
+            .collect();
+        let note = (!below.is_empty()).then(|| format!("also deleted: {}", cut(&below.join(", "))));
+        let reply = Some(Reply::Count(gone.len() as u64));
+        for (key, value) in refill {
+            if gone.contains(&key) {
+                self.set(key, value);
+            }
+        }
+        Output {
+            reply,
+            note,
+            events: gone.into_iter().map(Event::PropertyChanged).collect(),
+            ..Output::default()
+        }
+    }
+
+    /// The key, if it is stored, and every stored key below it.
+    fn with_below(&self, key: &str) -> Vec<String> {
+        let below = format!("{key}.");
+        let from = (std::ops::Bound::Included(key), std::ops::Bound::Unbounded);
+        let near = self
+            .stored
+            .range::<_, str>(from)
+            .map(|(k, _)| k)
+            .take_while(|k| k.starts_with(key));
+        near.filter(|k| *k == key || k.starts_with(&below))
+            .cloned()
+            .collect()
+    }
+
+    /// Renames an administrator in the list, or removes it.
+    fn rename_admin(&mut self, from: &BareJid, to: Option<&BareJid>) -> Output {
+        let old: Vec<&str> = self.listed_admins().collect();
+        if !old.contains(&from.as_str()) {
+            return Output::default();
+        }
+        let new: Vec<&str> = old
+            .into_iter()
+            .filter_map(|jid| {
+                if jid == from.as_str() {
+                    to.map(BareJid::as_str)
+                } else {
+                    Some(jid)
+                }
+            })
+            .collect();
+        let event = self.set(ADMINS.into(), new.join(","));
+        Output::with_event(event)
+    }
+
+    /// Grants or revokes the administrator role. Other administrators are unaffected, including an
+    /// implied `admin`.
+    fn appoint(&mut self, cx: &Context, appointment: &Appointment) -> Result<Output, Refusal> {
+        let Appointment { jid, is_admin } = appointment;
+        if !is_admin && self.group.contains(jid) {
+            let group = self.value(ADMIN_GROUP).unwrap_or_default();
+            return Err(Refusal::AdministratorByGroup(group.to_owned()));
+        }
+        let mut admins: Vec<BareJid> = self.appointed(&cx.domain).collect();
+        admins.retain(|admin| admin != jid);
+        if *is_admin {
+            admins.push(jid.clone());
+        }
+        let admins: Vec<&str> = admins.iter().map(BareJid::as_str).collect();
+        self.change(ADMINS.into(), admins.join(","))
+    }
+
+    /// Returns whether `key` is the cluster key's property, and adopts the value if there is no
+    /// cluster key yet.
+    fn take_key(&mut self, key: &str, value: &str) -> bool {
+        if key == CLUSTER_KEY && self.key.is_none() {
+            self.key = Some(value.into());
+        }
+        key == CLUSTER_KEY
+    }
+
+    /// Updates the admin group's members, and emits an effect if the administrators changed.
+    fn regroup(&mut self, cx: &Context, change: impl FnOnce(&mut OrdSet<BareJid>)) -> Output {
+        let before: Vec<BareJid> = self.admins(&cx.domain).collect();
+        change(&mut self.group);
+        let after: Vec<BareJid> = self.admins(&cx.domain).collect();
+        match before == after {
+            true => Output::default(),
+            false => Output::with_effect(Effect::AdminsChanged { before, after }),
+        }
+    }
+
+    fn carry_out(&mut self, cx: &Context, command: Command) -> Result<Output, Refusal> {
+        match command {
+            Command::Set { key, value } => self.change(canonical_key(&key).into(), value),
+            Command::Update {
+                key, registered, ..
+            } if !registered && !self.stored.contains_key(&key) => {
+                Err(Refusal::PropertyNotFound(key))
+            }
+            Command::Update { key, value, .. } => self.change(key, value),
+            Command::Delete { key, lenient, .. } if !lenient && !self.stored.contains_key(&key) => {
+                Err(Refusal::PropertyNotFound(key))
+            }
+            Command::Delete { key, refill, .. } => Ok(self.delete(&key, refill)),
+            Command::Appoint(appointment) => self.appoint(cx, &appointment),
+            Command::Seed(mut defaults) => {
+                if cx.format >= 2 {
+                    defaults.retain(|(key, value)| !self.take_key(key, value));
+                }
+                let absent: Vec<_> = defaults
+                    .into_iter()
+                    .filter(|(key, _)| !self.stored.contains_key(key))
+                    .collect();
+                Ok(Output {
+                    events: absent
+                        .into_iter()
+                        .map(|(key, value)| self.set(key, value))
+                        .collect(),
+                    ..Output::default()
+                })
+            }
+        }
+    }
+}
+
+/// The administrators that the value of [`ADMINS`] names, else the one that is implied.
+fn appointed<'a>(list: Option<&'a str>, domain: &Domain) -> impl Iterator<Item = BareJid> + 'a {
+    let readable = listed_admins(list).filter_map(|jid| BareJid::parse(jid).ok());
+    readable.chain(implied_admin(list, domain))
+}
+
+fn implied_admin(list: Option<&str>, domain: &Domain) -> Option<BareJid> {
+    match listed_admins(list).next() {
+        Some(_) => None,
+        None => BareJid::parse(&format!("admin@{domain}")).ok(),
+    }
+}
+
+fn listed_admins(list: Option<&str>) -> impl Iterator<Item = &str> {
+    let listed = list.unwrap_or_default().split(',');
+    listed.map(str::trim).filter(|jid| !jid.is_empty())
+}
+
+impl Collection for Properties {
+    type Command = Command;
+
+    fn questions(command: &Command) -> Vec<Question> {
+        match command {
+            Command::Set { key, value } | Command::Update { key, value, .. }
+                if canonical_key(key) == ADMIN_GROUP =>
+            {
+                vec![Question::Group(value.clone())]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::IsAdmin(jid) => Answer::Is(self.is_admin(jid)),
+            Question::Welcome => Answer::Text(self.welcome().map(str::to_owned)),
+            Question::HasDirectory => Answer::Is(self.has_directory()),
+            Question::IsAdminGroup(name) => Answer::Is(self.value(ADMIN_GROUP) == Some(name)),
+            _ => Answer::Unknown,
+        }
+    }
+
+    /// Many properties exist without being stored, so all of them have a tag.
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::Property(key) => Some(encoding::record(&self.get(key))),
+            _ => None,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        let list = self.value(ADMINS).map(str::to_owned);
+        let group = self.value(ADMIN_GROUP).map(str::to_owned);
+        let mut output = self.carry_out(cx, command)?;
+        if cx.format >= 3 {
+            self.normalize_welcome();
+        }
+        if self.value(ADMINS) != list.as_deref() {
+            let before = appointed(list.as_deref(), &cx.domain);
+            let before = before.chain(self.group.iter().cloned()).collect();
+            let after = self.admins(&cx.domain).collect();
+            output.effects.push(Effect::AdminsChanged { before, after });
+        }
+        if cx.format >= 2 && self.value(ADMIN_GROUP) != group.as_deref() {
+            let group = self.value(ADMIN_GROUP).and_then(|name| facts.group(name));
+            let people = group.into_iter().flat_map(|group| group.people().cloned());
+            let people: OrdSet<BareJid> = people.collect();
+            output.append(self.regroup(cx, |group| *group = people));
+        }
+        Ok(output)
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        let jid = |name| BareJid::new(Some(&name), &cx.domain);
+        match effect {
+            Effect::UserDeleted(name) => self.rename_admin(&jid(name), None),
+            Effect::UserRenamed { from, to } => self.rename_admin(&jid(from), Some(&jid(to))),
+            Effect::FormatRaised(format) => {
+                if format >= 3 {
+                    self.normalize_welcome();
+                }
+                if let Some(Stored { value, .. }) = self.stored.remove(CLUSTER_KEY) {
+                    self.take_key(CLUSTER_KEY, &value);
+                }
+                Output::default()
+            }
+            Effect::GroupChanged { name, joined, left }
+                if cx.format >= 2 && self.value(ADMIN_GROUP) == Some(&*name) =>
+            {
+                self.regroup(cx, |group| {
+                    for jid in &left {
+                        group.remove(jid);
+                    }
+                    group.extend(joined);
+                })
+            }
+            Effect::GroupRenamed { from, to, members } => {
+                self.rename_group(cx, &from, &to, members)
+            }
+            Effect::DirectoryGroupDeleted(name) => self.replace_group(cx, &name, None),
+            Effect::RoomsOrphaned(rooms) => {
+                let owner = self.admins(&cx.domain).next();
+                owner.map_or_else(Output::default, |owner| {
+                    Output::with_effect(Effect::RoomsInherited { rooms, owner })
+                })
+            }
+            _ => Output::default(),
+        }
+    }
+
+    fn track(&mut self) {
+        self.stored.track();
+    }
+
+    fn touched(&mut self, _: &Context) -> Vec<Touch> {
+        let before = self.stored.tracked();
+        let changed = self.stored.since(&before);
+        touches(Kind::Properties, changed, |key, _| key.clone(), Some)
+    }
+
+    fn records(&self) -> Records<'_> {
+        let hidden = |key: &str, value| {
+            let hidden = Stored {
+                hidden: true,
+                ..Stored::new(value, true)
+            };
+            encoding::record(&(key, hidden))
+        };
+        let key = self.key.as_ref();
+        let key = key.map(|key| hidden(CLUSTER_KEY, key.to_string()));
+        let people: Vec<&str> = self.group.iter().map(BareJid::as_str).collect();
+        let group = (!people.is_empty()).then(|| hidden(ADMIN_GROUP, people.join("\n")));
+        let stored = self.stored.iter().map(|entry| encoding::record(&entry));
+        Box::new(key.into_iter().chain(group).chain(stored))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        let (key, stored): (String, Stored) = encoding::decode(record)?;
+        if stored.hidden && key == ADMIN_GROUP {
+            let people = stored.value.lines();
+            self.group = people.filter_map(|jid| BareJid::parse(jid).ok()).collect();
+        } else if stored.hidden {
+            self.key = Some(stored.value.into());
+        } else {
+            self.stored.insert(key, stored);
+        }
+        Ok(())
+    }
+}
+
+/// A value for the audit log.
+fn quoted(value: &str, masked: bool) -> String {
+    if masked {
+        "(hidden)".into()
+    } else {
+        format!("'{}'", cut(value))
+    }
+}
+
+fn cut(text: &str) -> String {
+    match text.char_indices().nth(NOTED_MAX) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.into(),
+    }
+}

@@ -1,0 +1,351 @@
+//! Changes to the subscriptions and affiliations of PubSub nodes.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid, Localpart};
+
+use super::publish::rank;
+use super::{
+    Actor, Address, Affiliation, AffiliationChanges, Fault, Host, News, Node, PubSub, Subscription,
+    SubscriptionChanges, SubscriptionRequest, Unsubscription,
+};
+use crate::cleanups::Slice;
+use crate::messages::{Handling, Message};
+use crate::{Context, Effect, Output, Refusal, Reply};
+
+/// The maximum number of owners that are asked to approve a subscription.
+const OWNERS_MAX: usize = 100;
+/// The maximum size of an approval request, in bytes.
+const QUESTION_MAX: usize = 8192;
+/// From format 3 on, the maximum number of affiliations that XMPP clients can give one node.
+const AFFILIATIONS_MAX: usize = 10_000;
+/// The same limit for administrators.
+const ADMIN_AFFILIATIONS_MAX: usize = 100_000;
+
+impl PubSub {
+    pub(super) fn subscribe(
+        &mut self,
+        cx: &Context,
+        request: SubscriptionRequest,
+    ) -> Result<Output, Refusal> {
+        let SubscriptionRequest {
+            address,
+            by,
+            jid,
+            is_close,
+            question,
+            limits,
+        } = request;
+        let mut node = self.find(&address)?;
+        if jid.bare != by.user {
+            return Err(Fault::NotPrivileged.into());
+        }
+        let affiliation = rank(cx, &address, &node, Some(&by));
+        let subscription = match node.admit(&by.user, affiliation, || is_close) {
+            Ok(()) => Subscription::Subscribed,
+            Err(Fault::SubscribersOnly) => Subscription::Pending,
+            Err(fault) => return Err(fault.into()),
+        };
+        match node.subscription(&jid) {
+            Some(Subscription::Subscribed) => return Ok(Output::default()),
+            Some(Subscription::Pending) => return Err(Fault::Pending.into()),
+            None => {}
+        }
+        if !node.config.has_subscribers {
+            return Err(Fault::NoSubscriptions.into());
+        }
+        node.check_room(&limits)?;
+        let mut output = match subscription {
+            Subscription::Pending => ask(cx, &address, &node, &question)?,
+            Subscription::Subscribed => Output::default(),
+        };
+        node.set_subscription(&jid, Some(subscription));
+        let change = (jid, Some(subscription), true);
+        self.commit(&address, node, [change], &mut output);
+        Ok(output)
+    }
+
+    pub(super) fn unsubscribe(&mut self, request: Unsubscription) -> Result<Output, Refusal> {
+        let Unsubscription { address, by, jid } = request;
+        let mut node = self.find(&address)?;
+        if jid.bare != by.user {
+            return Err(Fault::NotPrivileged.into());
+        }
+        if node.subscription(&jid).is_none() {
+            return Err(Fault::NotSubscribed.into());
+        }
+        node.set_subscription(&jid, None);
+        let mut output = Output::default();
+        self.commit(&address, node, [(jid, None, true)], &mut output);
+        Ok(output)
+    }
+
+    pub(super) fn set_subscriptions(
+        &mut self,
+        cx: &Context,
+        new: SubscriptionChanges,
+    ) -> Result<Output, Refusal> {
+        let SubscriptionChanges {
+            address,
+            by,
+            changes,
+            limits,
+        } = new;
+        let mut node = self.owned(cx, &address, by.as_ref())?;
+        let mut changed = Vec::new();
+        for (jid, subscription) in changes {
+            let old = node.subscription(&jid);
+            if old == subscription {
+                continue;
+            }
+            if old.is_none() {
+                node.check_room(&limits)?;
+            }
+            node.set_subscription(&jid, subscription);
+            changed.push((jid, subscription, false));
+        }
+        let mut output = Output::default();
+        self.commit(&address, node, changed, &mut output);
+        Ok(output)
+    }
+
+    pub(super) fn set_affiliations(
+        &mut self,
+        cx: &Context,
+        new: AffiliationChanges,
+    ) -> Result<Output, Refusal> {
+        let AffiliationChanges {
+            address,
+            by,
+            changes,
+        } = new;
+        let mut node = self.owned(cx, &address, by.as_ref())?;
+        let (mut refused, mut changed, mut touched) = (Vec::new(), Vec::new(), Vec::new());
+        let before = node.affiliation_count();
+        let is_owner = |what| usize::from(what == Some(Affiliation::Owner));
+        let mut owners: usize = node
+            .affiliations()
+            .map(|(_, what)| is_owner(Some(what)))
+            .sum();
+        for (who, affiliation) in changes {
+            let old = node.affiliations.get(&who).copied();
+            let owners_after = owners - is_owner(old) + is_owner(affiliation);
+            let is_orphaned = address.host == Host::Service && owners_after == 0;
+            if is_orphaned || address.host.is_account_of(&who, &cx.domain) {
+                refused.push(Some(Fault::LastOwner.into()));
+                continue;
+            }
+            node.set_affiliation(&who, affiliation);
+            owners = owners_after;
+            refused.push(None);
+            changed.extend(node.review(&who, affiliation));
+            touched.push(who);
+        }
+        let max = match by {
+            Some(_) => AFFILIATIONS_MAX,
+            None => ADMIN_AFFILIATIONS_MAX,
+        };
+        if cx.format >= 3 && node.affiliation_count() > max.max(before) {
+            return Err(Refusal::TooMany(format!(
+                "affiliations; a node can have {max}"
+            )));
+        }
+        let mut output = Output {
+            reply: Some(Reply::Each(refused)),
+            ..Output::default()
+        };
+        self.put(&address, Some(node.clone()), &touched);
+        self.commit(&address, node, changed, &mut output);
+        Ok(output)
+    }
+
+    /// Stores a node whose subscriptions have changed, and emits an event for each change.
+    fn commit(
+        &mut self,
+        address: &Address,
+        node: Node,
+        changes: impl IntoIterator<Item = (Jid, Option<Subscription>, bool)>,
+        output: &mut Output,
+    ) {
+        let changes: Vec<_> = changes.into_iter().collect();
+        let touched = changes.iter().map(|(jid, ..)| &jid.bare);
+        let Some(node) = self.put(address, Some(node), touched) else {
+            return;
+        };
+        for (jid, subscription, is_own) in changes {
+            let news = News::Subscription {
+                jid,
+                subscription,
+                is_own,
+            };
+            output.tell(address, &node, news);
+        }
+    }
+
+    /// Removes the nodes of a deleted account and all references to it, one slice at a time.
+    pub(super) fn forget(&mut self, cx: &Context, name: &Localpart, jid: &BareJid) -> Output {
+        let mut slice = Slice::new(cx);
+        let own = self.all_of(&Host::Account(name.clone()));
+        for address in slice.take(own, |address| self.weight(address)) {
+            self.remove(&address);
+        }
+        let output = self.rename_person(jid, None, &mut slice);
+        slice.finish(name, output)
+    }
+
+    /// The cost of removing a node, in references of a [`Slice`].
+    fn weight(&self, address: &Address) -> usize {
+        let size =
+            |node: &Arc<Node>| node.affiliation_count() + node.subscribers() + node.items().len();
+        self.get(address).map_or(0, size) / 10
+    }
+
+    /// Removes the nodes of a deleted account or room.
+    pub(super) fn clear(&mut self, host: &Host) {
+        for address in self.all_of(host) {
+            self.remove(&address);
+        }
+    }
+
+    pub(super) fn rename(
+        &mut self,
+        (from, old): (&Localpart, &BareJid),
+        (to, new): (&Localpart, &BareJid),
+    ) -> Output {
+        for address in self.all_of(&Host::Account(from.clone())) {
+            if let Some(node) = self.remove(&address) {
+                let moved = Address {
+                    host: Host::Account(to.clone()),
+                    node: address.node,
+                };
+                self.put(&moved, Some(Node::clone(&node)), node.named());
+            }
+        }
+        self.rename_person(old, Some(new), &mut Slice::unlimited())
+    }
+
+    fn all_of(&self, host: &Host) -> Vec<Address> {
+        let nodes = self.after(host, "").map(|(node, _)| Address {
+            host: host.clone(),
+            node: Arc::clone(node),
+        });
+        nodes.collect()
+    }
+
+    /// Renames or removes the references to a user. A node of the service is deleted with its last
+    /// owner.
+    fn rename_person(&mut self, from: &BareJid, to: Option<&BareJid>, slice: &mut Slice) -> Output {
+        let naming = slice.take(self.named.get(from).cloned(), |address| {
+            self.weight(address)
+        });
+        let mut output = Output::default();
+        for address in naming {
+            let Ok(mut node) = self.find(&address) else {
+                continue;
+            };
+            node.rename(from, to);
+            let is_orphaned = address.host == Host::Service && !node.has_owner();
+            self.put(&address, Some(node), to.into_iter().chain([from]));
+            if is_orphaned {
+                self.end(&address, &mut output);
+            }
+        }
+        output
+    }
+}
+
+impl Node {
+    fn check_room(&self, limits: &super::Limits) -> Result<(), Fault> {
+        let most = usize::try_from(limits.subscribers).unwrap_or(usize::MAX);
+        match self.subscribers() < most {
+            true => Ok(()),
+            false => Err(Fault::TooManySubscribers),
+        }
+    }
+
+    fn set_subscription(&mut self, jid: &Jid, subscription: Option<Subscription>) {
+        let subscriber = (jid.bare.clone(), jid.resource.clone());
+        match subscription {
+            Some(subscription) => drop(self.subscriptions.insert(subscriber, subscription)),
+            None => drop(self.subscriptions.remove(&subscriber)),
+        }
+    }
+
+    fn set_affiliation(&mut self, who: &BareJid, affiliation: Option<Affiliation>) {
+        match affiliation {
+            Some(affiliation) => drop(self.affiliations.insert(who.clone(), affiliation)),
+            None => drop(self.affiliations.remove(who)),
+        }
+    }
+
+    /// Updates an entity's subscriptions to match its new affiliation (XEP-0060 §8.7.4).
+    fn review(
+        &mut self,
+        who: &BareJid,
+        affiliation: Option<Affiliation>,
+    ) -> Vec<(Jid, Option<Subscription>, bool)> {
+        let subscription = match affiliation {
+            None => return Vec::new(),
+            Some(Affiliation::Outcast | Affiliation::PublishOnly) => None,
+            Some(_) => Some(Subscription::Subscribed),
+        };
+        let own = self.subscriptions_of(who);
+        let others = own.filter(|(_, how)| Some(*how) != subscription);
+        let others: Vec<_> = others.map(|(jid, _)| (jid, subscription, false)).collect();
+        for (jid, ..) in &others {
+            self.set_subscription(jid, subscription);
+        }
+        others
+    }
+}
+
+/// Asks the owners to approve a subscription. Offline owners get the request as an offline message.
+fn ask(
+    cx: &Context,
+    address: &Address,
+    node: &Node,
+    question: &Arc<str>,
+) -> Result<Output, Refusal> {
+    if question.len() > QUESTION_MAX {
+        return Err(Refusal::TooMany("bytes in one message".into()));
+    }
+    let Some(from) = address.host.jid(&cx.domain) else {
+        return Ok(Output::default());
+    };
+    let owners = node
+        .affiliations()
+        .filter(|(_, what)| *what == Affiliation::Owner);
+    let owners = owners.map(|(who, _)| who.clone());
+    let account = Some(&from)
+        .filter(|_| address.host != Host::Service)
+        .cloned();
+    let here = account.into_iter().chain(owners);
+    let here = here.filter(|owner| owner.local_user(&cx.domain).is_some());
+    let message = |owner: BareJid| Message {
+        from: from.clone().into(),
+        to: owner.into(),
+        stanza: Arc::clone(question),
+        handling: Handling {
+            is_transient: true,
+            ..Handling::default()
+        },
+    };
+    let messages = here.take(OWNERS_MAX).map(message).map(Arc::new);
+    Ok(Output {
+        effects: messages.map(Effect::MessageOffered).collect(),
+        ..Output::default()
+    })
+}
+
+/// Checks that the requesting client has a local account.
+pub(super) fn check_account(
+    cx: &Context,
+    by: Option<&Actor>,
+    has_account: impl Fn(&Localpart) -> bool,
+) -> Result<(), Refusal> {
+    let Some(by) = by else { return Ok(()) };
+    match by.user.local_user(&cx.domain).filter(has_account) {
+        Some(_) => Ok(()),
+        None => Err(Refusal::UserNotFound(by.user.to_string())),
+    }
+}

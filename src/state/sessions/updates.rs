@@ -1,0 +1,78 @@
+//! Updates to open sessions: presence, activity and the active privacy list.
+
+use std::sync::Arc;
+
+use hearth_base::jid::Jid;
+
+use super::session::CHILDREN_MAX;
+use super::{Activity, Presence, Session, Sessions};
+use crate::{Context, Effect, Event, Output, Refusal};
+
+impl Sessions {
+    /// Changes a session, and returns its old and new version.
+    pub(super) fn change(
+        &mut self,
+        jid: &Jid,
+        serial: u64,
+        change: impl FnOnce(&mut Session),
+    ) -> Result<(Arc<Session>, Arc<Session>), Refusal> {
+        let before = Arc::clone(self.current(jid, serial)?);
+        let mut session = Session::clone(&before);
+        change(&mut session);
+        let session = Arc::new(session);
+        self.put(Arc::clone(&session));
+        Ok((before, session))
+    }
+
+    /// Changes a session if it exists.
+    pub(super) fn update(&mut self, jid: &Jid, change: impl FnOnce(&mut Session)) -> Output {
+        if let Some(session) = self.get(jid) {
+            let mut session = Session::clone(session);
+            change(&mut session);
+            self.put(Arc::new(session));
+        }
+        Output::default()
+    }
+
+    /// Deactivates a deleted privacy list in all sessions of its owner.
+    pub(super) fn deactivate_list(&mut self, owner: &str, name: &str) -> Output {
+        let is_active = |one: &&Arc<Session>| one.privacy_list.as_deref() == Some(name);
+        let sessions: Vec<_> = self.of(owner).filter(is_active).cloned().collect();
+        for session in sessions {
+            self.update(&session.jid, |session| session.privacy_list = None);
+        }
+        Output::default()
+    }
+
+    pub(super) fn presence(
+        &mut self,
+        jid: &Jid,
+        serial: u64,
+        new: Presence,
+    ) -> Result<Output, Refusal> {
+        let size = new.children.as_ref().map_or(0, |children| children.len());
+        if size > CHILDREN_MAX {
+            return Err(Refusal::TooMany("bytes in one presence".into()));
+        }
+        let set = |session: &mut Session| session.presence = new.bounded();
+        let (before, session) = self.change(jid, serial, set)?;
+        let mut output = Output::default();
+        if session.accepts_messages() && !before.accepts_messages() {
+            let available = Effect::SessionAvailable(Arc::clone(&session));
+            output.effects.push(available);
+        }
+        let changed = Event::PresenceChanged { before, session };
+        output.events.push(changed);
+        Ok(output)
+    }
+
+    pub(super) fn touch(&mut self, cx: &Context, activity: &Activity) -> Output {
+        let (jid, serial) = (&activity.jid, activity.serial);
+        if let Ok((before, _)) = self.change(jid, serial, |session| {
+            session.active = session.active.max(activity.active);
+        }) {
+            return self.confirm(cx, &before, activity.confirmed);
+        }
+        Output::default()
+    }
+}

@@ -1,0 +1,492 @@
+//! Proptest strategies for proposals. They draw from few names, so that commands interact.
+
+use std::sync::Arc;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Domain, Localpart};
+use hearth_base::secrets::{Credential, Verifier};
+use proptest::prelude::*;
+use uuid::Uuid;
+
+use super::name;
+use crate::audit::NewEntry;
+use crate::permissions::arbitrary::rights;
+use crate::quotas::{Quota, QuotaLimits};
+use crate::{
+    Authority, Command, Effect, Item, Precondition, Proposal, RequestId, TagKey, Tags, audit,
+    blocks, changes, cleanups, devices, encoding, files, groups, jobs, keys, lockouts, logins,
+    messages, nodes, private, properties, pubsub, rooms, rosters, services, sessions, users,
+    vcards, webhooks,
+};
+
+fn names() -> impl Strategy<Value = Localpart> {
+    prop::sample::select(vec!["ann", "bob", "cid", "dee"]).prop_map(name)
+}
+
+/// A proposal of `command`, with the request id 0.
+pub fn command(command: Command) -> Proposal {
+    with_id(command, 0, false)
+}
+
+fn with_id(command: Command, id: u128, audited: bool) -> Proposal {
+    let entry = NewEntry {
+        username: "root".into(),
+        node: "n1".into(),
+        summary: format!("change {id}"),
+        details: None,
+        changes: None,
+    };
+    Proposal {
+        id: Some(RequestId(Uuid::from_u128(id))),
+        fingerprint: None,
+        at: Timestamp(1_700_000_000_000),
+        domain: Domain::parse("example.org").unwrap(),
+        audit: audited.then_some(entry),
+        command,
+        precondition: None,
+        authority: Authority::Full,
+        quotas: Default::default(),
+    }
+}
+
+pub fn any_command() -> BoxedStrategy<Command> {
+    prop_oneof![
+        4 => user().prop_map(Command::Users),
+        1 => lockout().prop_map(Command::Lockouts),
+        1 => admins().prop_map(Command::Properties),
+        1 => properties::arbitrary::command().prop_map(Command::Properties),
+        2 => groups::arbitrary::command().prop_map(Command::Groups),
+        2 => rosters::arbitrary::command().prop_map(Command::Rosters),
+        1 => vcards::arbitrary::command().prop_map(Command::Vcards),
+        1 => services::arbitrary::command().prop_map(Command::Services),
+        4 => rooms::arbitrary::command().prop_map(Command::Rooms),
+        2 => sessions::arbitrary::command().prop_map(Command::Sessions),
+        1 => messages::arbitrary::command().prop_map(Command::Messages),
+        1 => nodes::arbitrary::command().prop_map(Command::Nodes),
+        1 => private::arbitrary::command().prop_map(Command::Private),
+        1 => blocks::arbitrary::command().prop_map(Command::Blocks),
+        1 => keys::arbitrary::command().prop_map(Command::Keys),
+        1 => logins::arbitrary::command().prop_map(Command::Logins),
+        1 => audit::arbitrary::command().prop_map(Command::Audit),
+        1 => import().prop_map(Command::Audit),
+        3 => pubsub::arbitrary::command().prop_map(Command::PubSub),
+        1 => changes::arbitrary::command().prop_map(Command::Changes),
+        1 => webhooks::arbitrary::command().prop_map(Command::Webhooks),
+        1 => devices::arbitrary::command().prop_map(Command::Devices),
+        2 => job().prop_map(Command::Jobs),
+        1 => names().prop_map(|name| Command::Cleanups(cleanups::Command::Continue(name))),
+        1 => files::arbitrary::command().prop_map(Command::Files),
+    ]
+    .boxed()
+}
+
+/// An effect on an object that the random commands also use.
+pub fn effect() -> impl Strategy<Value = Effect> {
+    let message = || messages::arbitrary::message().prop_map(Arc::new);
+    let session = || {
+        (sessions::arbitrary::jid(), 1..20_u64).prop_map(|(jid, serial)| {
+            Arc::new(sessions::Session {
+                jid,
+                serial,
+                node: Uuid::from_u128(1),
+                incarnation: 1,
+                stream: 1,
+                detached: None,
+                address: None,
+                secure: true,
+                anonymous: false,
+                opened: Timestamp(0),
+                active: Timestamp(0),
+                presence: sessions::Presence::default(),
+                carbons: false,
+                privacy_list: None,
+                last_message: 0,
+                deliveries: sessions::Deliveries::default(),
+            })
+        })
+    };
+    let ended = session().prop_map(|session| {
+        let serial = session.serial;
+        let departure = sessions::Departure {
+            user: session.jid.bare.localpart().unwrap(),
+            is_offline: true,
+            unconfirmed: vec![serial],
+            available: Vec::new(),
+        };
+        Effect::SessionsEnded {
+            sessions: vec![session],
+            reason: sessions::EndReason::Closed,
+            departures: vec![departure],
+        }
+    });
+    let entry = with_id(create("ann"), 1, true).audit.unwrap();
+    prop_oneof![
+        names().prop_map(Effect::UserDeleted),
+        (names(), names()).prop_map(|(from, to)| Effect::UserRenamed { from, to }),
+        names().prop_map(Effect::CleanupPending),
+        names().prop_map(Effect::CleanupContinued),
+        names().prop_map(Effect::UserLocked),
+        names().prop_map(Effect::Expelled),
+        (names(), any::<bool>())
+            .prop_map(|(user, is_closed)| Effect::ClosedByDirectory { user, is_closed }),
+        (names(), pubsub::arbitrary::split()).prop_map(|(user, vcard)| {
+            let vcard = Arc::new(vcard);
+            Effect::VcardRenewed { user, vcard }
+        }),
+        names().prop_map(Effect::PasswordChanged),
+        names().prop_map(Effect::UserUnlocked),
+        names().prop_map(Effect::Dismissed),
+        (names(), rights()).prop_map(|(user, rights)| Effect::Entrusted {
+            user,
+            rights: Arc::new(rights),
+        }),
+        Just(Effect::AdminsChanged {
+            before: Vec::new(),
+            after: vec![BareJid::parse("ann@example.org").unwrap()],
+        }),
+        ended,
+        session().prop_map(Effect::SessionMoved),
+        (0..2_u128, 1..12_u64).prop_map(|(node, incarnation)| Effect::NodeGone {
+            node: Uuid::from_u128(node),
+            incarnation
+        }),
+        prop::sample::select(vec!["Crew", "Drivers"])
+            .prop_map(|name| Effect::GroupDeleted(name.into())),
+        Just(Effect::DirectoryGroupDeleted("Crew".into())),
+        Just(Effect::GroupRenamed {
+            from: "Crew".into(),
+            to: "Team".into(),
+            members: Vec::new(),
+        }),
+        Just(Effect::RoomsOrphaned(Vec::new())),
+        sessions::arbitrary::jid().prop_map(|user| Effect::GroupChanged {
+            name: "Crew".into(),
+            joined: vec![user.bare],
+            left: Vec::new(),
+        }),
+        (1..20_u64).prop_map(|serial| Effect::SessionsRegrouped {
+            group: "Crew".into(),
+            joined: Vec::new(),
+            left: vec![serial],
+        }),
+        rooms::arbitrary::address().prop_map(|address| Effect::RoomsInherited {
+            rooms: vec![address],
+            owner: BareJid::parse("ann@example.org").unwrap(),
+        }),
+        services::arbitrary::domain().prop_map(|service| Effect::ServiceNeeded {
+            service,
+            name: "Chat".into()
+        }),
+        message().prop_map(Effect::MessageOffered),
+        message().prop_map(Effect::MessageSent),
+        sessions::arbitrary::jid().prop_map(|jid| Effect::PrivacyListActivated {
+            jid,
+            name: Some("work".into())
+        }),
+        names().prop_map(|owner| Effect::PrivacyListRemoved {
+            owner,
+            name: "work".into()
+        }),
+        message().prop_map(Effect::MessageArrived),
+        (message(), sessions::arbitrary::jid()).prop_map(|(message, client)| {
+            let clients = vec![client];
+            Effect::PrivateMessageSent {
+                message,
+                clients,
+                author: None,
+            }
+        }),
+        (names(), message()).prop_map(|(user, message)| Effect::MessageRouted {
+            user,
+            message,
+            recipients: Vec::new(),
+            copied: Vec::new(),
+            author: None,
+        }),
+        (1..20_u64, messages::arbitrary::place())
+            .prop_map(|(message, place)| Effect::RoomMessageErased { message, place }),
+        (sessions::arbitrary::jid(), 1..20_u64)
+            .prop_map(|(from, last)| Effect::MessagesAccepted { from, last }),
+        (names(), 1..20_u64).prop_map(|(user, id)| Effect::MessagesReceived {
+            user,
+            messages: vec![id],
+        }),
+        (sessions::arbitrary::jid(), 1..20_u64).prop_map(|(to, id)| Effect::MessagesDelivered {
+            to: vec![to],
+            messages: vec![id]
+        }),
+        (names(), pubsub::arbitrary::revision(), any::<bool>()).prop_map(
+            |(owner, revision, overrules)| Effect::ItemsRevised {
+                host: pubsub::Host::Account(owner),
+                revision: revision.into(),
+                overrules,
+            }
+        ),
+        (names(), prop::option::of(Just("1f"))).prop_map(|(user, avatar)| {
+            let avatar = avatar.map(Into::into);
+            Effect::AvatarChanged { user, avatar }
+        }),
+        (names(), devices::arbitrary::login(), 1..20_u64).prop_map(|(user, login, session)| {
+            let login = Box::new(login);
+            Effect::DeviceLoggedIn {
+                user,
+                login,
+                session,
+            }
+        }),
+        (names(), 1..20_u64).prop_map(|(user, serial)| Effect::DevicesEnded {
+            user,
+            sessions: vec![serial],
+        }),
+        Just(Effect::Audited(Box::new(entry))),
+    ]
+}
+
+/// Disables failure persistence files: the failure message contains the seed.
+pub fn config(cases: u32) -> ProptestConfig {
+    ProptestConfig {
+        failure_persistence: None,
+        ..ProptestConfig::with_cases(cases)
+    }
+}
+
+pub fn proposal() -> impl Strategy<Value = Proposal> {
+    let precondition = prop::option::weighted(0.2, Just(no_such_group()));
+    (any_command(), any::<u128>(), any::<bool>(), precondition).prop_map(
+        |(command, id, audited, precondition)| Proposal {
+            quotas: low_quotas(id),
+            precondition,
+            ..with_id(command, id, audited)
+        },
+    )
+}
+
+/// One proposal in four gets quotas low enough for random commands to reach.
+fn low_quotas(id: u128) -> QuotaLimits {
+    let limit = |quota| match quota {
+        Quota::Rooms | Quota::PubSubNodes | Quota::PubSubAffiliations => (quota, 2),
+        _ => (quota, 1000),
+    };
+    Quota::ALL
+        .into_iter()
+        .filter(|_| id.is_multiple_of(4))
+        .map(limit)
+        .collect()
+}
+
+/// A precondition that always holds.
+fn no_such_group() -> Box<Precondition> {
+    Box::new(Precondition {
+        item: Some(Item::Group("none".into())),
+        key: TagKey::new("secret"),
+        matches: None,
+        none_matches: Some(Tags::Any),
+    })
+}
+
+pub fn proposals(most: usize) -> impl Strategy<Value = Vec<Proposal>> {
+    prop::collection::vec(proposal(), 0..most)
+}
+
+fn text() -> impl Strategy<Value = Option<Box<str>>> {
+    prop::option::of("[a-z]{0,3}".prop_map(Into::into))
+}
+
+fn some_properties() -> impl Strategy<Value = Vec<users::Property>> {
+    prop::collection::vec(("[ab]", "[a-z]{0,2}"), 0..3)
+}
+
+/// Native SCRAM credentials, or a weak hash imported from another server.
+fn verifier() -> impl Strategy<Value = Verifier> {
+    let weak = Credential::new(&[7; 24], 4096, &[1; 20], &[2; 20]).unwrap();
+    let keys = vec![Verifier::nobody(4096), Verifier::new(weak, None)];
+    prop::sample::select(keys)
+}
+
+pub fn create(username: &str) -> Command {
+    let new = users::NewUser {
+        username: name(username),
+        given: username.into(),
+        name: None,
+        email: None,
+        verifier: Verifier::nobody(4096),
+        properties: Vec::new(),
+    };
+    Command::Users(users::Command::Create(vec![new]))
+}
+
+fn new_user() -> impl Strategy<Value = users::NewUser> {
+    (names(), text(), text(), verifier(), some_properties()).prop_map(
+        |(username, name, email, verifier, properties)| users::NewUser {
+            given: username.to_string(),
+            username,
+            name,
+            email,
+            verifier,
+            properties,
+        },
+    )
+}
+
+fn changes() -> impl Strategy<Value = users::Changes> {
+    let parts = (
+        prop::option::of(verifier()),
+        prop::option::of(text()),
+        prop::option::of(text()),
+        prop::option::of(some_properties()),
+    );
+    parts.prop_map(|(verifier, name, email, properties)| users::Changes {
+        verifier,
+        name,
+        email,
+        properties,
+    })
+}
+
+fn user() -> impl Strategy<Value = users::Command> {
+    prop_oneof![
+        3 => prop::collection::vec(new_user(), 1..3).prop_map(|mut new| {
+            new.dedup_by(|a, b| a.username == b.username);
+            users::Command::Create(new)
+        }),
+        1 => (names(), changes()).prop_map(|(username, changes)| users::Command::Update { username, changes }),
+        1 => (names(), names(), changes())
+            .prop_map(|(from, to, changes)| users::Command::Rename { given: to.to_string(), from, to, changes }),
+        1 => names().prop_map(users::Command::Delete),
+        1 => (names(), verifier(), verifier()).prop_map(|(username, old, new)| {
+            users::Command::Strengthen(users::Strengthening { username, old, new })
+        }),
+        1 => (prop::collection::vec(account(), 1..3), any::<bool>())
+            .prop_map(|(accounts, replaces)| users::Command::Put(users::Transfer { accounts, replaces })),
+        1 => (names(), prop::option::of(rights())).prop_map(|(username, rights)| {
+            let jid = BareJid::new(Some(&username), &Domain::parse("example.org").unwrap());
+            users::Command::Entrust(users::Trust { jid, rights })
+        }),
+        1 => (prop::collection::vec(person(), 1..3), any::<bool>())
+            .prop_map(|(people, adopts)| users::Command::Renew(users::Renewal { people, adopts })),
+        1 => (names(), names(), 0..2_u8)
+            .prop_map(|(from, to, id)| users::Command::RenameEntry(users::EntryRename { id: [id; 16], from, to })),
+        1 => prop::collection::vec(names(), 1..3).prop_map(users::Command::Miss),
+        1 => (names(), prop::option::of(verifier())).prop_map(|(username, verifier)| {
+            users::Command::Remember(users::Verified { username, password: "1".into(), verifier, outdated: None })
+        }),
+    ]
+}
+
+fn person() -> impl Strategy<Value = users::Person> {
+    let vcard = prop::option::of(pubsub::arbitrary::split().prop_map(Arc::new));
+    let photo = prop::option::of(Just("two").prop_map(Into::into));
+    (names(), text(), "[12]?", any::<bool>(), vcard, photo).prop_map(
+        |(username, name, password, disabled, vcard, photo)| users::Person {
+            entry: users::Entry {
+                dn: format!("uid={username}").into(),
+                id: name.as_ref().map(|_| [u8::from(disabled); 16]),
+                password: password.into(),
+                disabled,
+                has_vcard: vcard.is_some(),
+                photo: photo.filter(|_| vcard.is_some()),
+                ..users::Entry::default()
+            },
+            username,
+            name,
+            email: None,
+            vcard,
+        },
+    )
+}
+
+fn import() -> impl Strategy<Value = audit::Command> {
+    (0..10_u8, any::<bool>()).prop_map(|(id, begins)| match begins {
+        true => audit::Command::BeginImport([id; 32]),
+        false => audit::Command::EndImport([id; 32]),
+    })
+}
+
+/// A job's number is the log index of its `Begin` command.
+fn job() -> impl Strategy<Value = jobs::Command> {
+    let user = user().prop_filter("lines are in format 2", |command| {
+        encoding::encode(2, command).is_ok()
+    });
+    let line = (user, 1..4_u64).prop_map(|(command, number)| jobs::Line {
+        number,
+        requests: Ok(vec![jobs::Request {
+            command: Command::Users(command),
+            audit: None,
+            precondition: None,
+        }]),
+    });
+    let add = (1..9_u64, prop::collection::vec(line, 1..3)).prop_map(|(job, lines)| {
+        let piece = jobs::Piece {
+            count: lines.len() as u64,
+            lines: encoding::encode(2, &lines).unwrap().into(),
+        };
+        jobs::Command::Add(jobs::Addition {
+            job,
+            before: 0,
+            pieces: vec![piece],
+        })
+    });
+    let begin = any::<bool>().prop_map(|stops_at_failure| {
+        jobs::Command::Begin(jobs::Beginning {
+            by: "ann".into(),
+            authority: Authority::Full,
+            stops_at_failure,
+        })
+    });
+    let expect = (1..9_u64, 1..4_u64).prop_map(|(job, line)| {
+        let error = jobs::Flaw {
+            status: 404,
+            exception: "UserNotFoundException".into(),
+            message: "no such user".into(),
+            resource: None,
+        };
+        let refusal = crate::Refusal::UserNotFound("ann".into());
+        let errors = vec![(line, jobs::ExpectedError { refusal, error })];
+        jobs::Command::Expect(jobs::ExpectedErrors { job, errors })
+    });
+    prop_oneof![
+        1 => expect,
+        3 => begin,
+        3 => add,
+        2 => (1..9_u64).prop_map(jobs::Command::Start),
+        3 => (1..9_u64).prop_map(jobs::Command::GoOn),
+        1 => (1..9_u64).prop_map(jobs::Command::Stop),
+        1 => (1..9_u64).prop_map(jobs::Command::Forget),
+    ]
+}
+
+fn account() -> impl Strategy<Value = (Localpart, users::User)> {
+    (names(), text(), verifier()).prop_map(|(username, name, verifier)| {
+        let user = users::User {
+            name,
+            email: None,
+            verifier,
+            created: Timestamp(5),
+            modified: Timestamp(6),
+            properties: Box::default(),
+            rights: None,
+            entry: None,
+        };
+        (username, user)
+    })
+}
+
+fn lockout() -> impl Strategy<Value = lockouts::Command> {
+    prop_oneof![
+        names().prop_map(lockouts::Command::Lock),
+        names().prop_map(lockouts::Command::Unlock)
+    ]
+}
+
+/// The list of administrators changes when an account is deleted or renamed.
+fn admins() -> impl Strategy<Value = properties::Command> {
+    let value = prop::sample::select(vec![
+        "",
+        "ann@example.org",
+        "ann@example.org,bob@example.org",
+    ]);
+    value.prop_map(|value| properties::Command::Set {
+        key: properties::ADMINS.into(),
+        value: value.into(),
+    })
+}

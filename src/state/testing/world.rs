@@ -1,0 +1,114 @@
+//! Test fixture: a state to apply commands to.
+
+use hearth_base::formats;
+use hearth_base::jid::Localpart;
+use uuid::Uuid;
+
+use super::arbitrary;
+use crate::{Applied, Command, LogEntry, Proposal, RequestId, State, audit, nodes, users};
+
+macro_rules! from_each {
+    ($($module:ident: $Collection:ident = $number:literal,)*) => {
+        $(impl From<crate::$module::Command> for Command {
+            fn from(command: crate::$module::Command) -> Self {
+                Self::$Collection(command)
+            }
+        })*
+    };
+}
+
+collections!(from_each);
+
+pub struct World {
+    pub state: State,
+}
+
+impl Default for World {
+    fn default() -> Self {
+        Self { state: empty() }
+    }
+}
+
+/// The initial state of a cluster that writes `format`.
+pub fn writing(format: u8) -> State {
+    State {
+        nodes: nodes::Nodes::writing(format),
+        ..State::default()
+    }
+}
+
+/// The initial state of a cluster that writes the newest format.
+pub fn empty() -> State {
+    writing(formats::NEWEST)
+}
+
+impl World {
+    pub fn with_users(names: &[&str]) -> Self {
+        let mut world = Self::default();
+        for name in names {
+            world.apply(arbitrary::create(name)).outcome.unwrap();
+        }
+        world
+    }
+
+    /// Applies the command as the next log entry.
+    pub fn apply(&mut self, command: impl Into<Command>) -> Applied {
+        let index = self.state.index + 1;
+        let proposal = Proposal {
+            id: Some(RequestId(Uuid::from_u128(index.into()))),
+            at: hearth_base::clock::Timestamp(i64::try_from(index).unwrap() * 1000),
+            ..arbitrary::command(command.into())
+        };
+        self.state.apply(index, proposal.into())
+    }
+
+    /// Writes an audit entry with this summary.
+    pub fn audited(&mut self, summary: &str) -> Applied {
+        let entry = audit::NewEntry {
+            username: "root".into(),
+            node: "n1".into(),
+            summary: summary.into(),
+            details: None,
+            changes: None,
+        };
+        let index = self.state.index + 1;
+        let proposal = Proposal {
+            audit: Some(entry),
+            ..arbitrary::command(Command::Audit(audit::Command::Note))
+        };
+        self.state.apply(index, proposal.into())
+    }
+
+    pub fn rename(&mut self, from: &str, to: &str) {
+        let rename = users::Command::Rename {
+            from: name(from),
+            to: name(to),
+            given: to.into(),
+            changes: users::Changes::default(),
+        };
+        self.apply(rename).outcome.unwrap();
+    }
+
+    pub fn start_node(&mut self, node: Uuid) -> Applied {
+        self.apply(nodes::Command::Up {
+            node,
+            host: "here".into(),
+            address: None,
+        })
+    }
+}
+
+/// Wraps the proposal in an entry that is never refused as a late retry.
+impl From<Proposal> for LogEntry {
+    fn from(proposal: Proposal) -> Self {
+        Self {
+            format: formats::NEWEST,
+            proposed_after: u64::MAX,
+            proposal,
+        }
+    }
+}
+
+pub fn name(text: &str) -> Localpart {
+    Localpart::parse(text).unwrap()
+}

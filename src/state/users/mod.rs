@@ -1,0 +1,477 @@
+//! User accounts: name, SCRAM credentials and profile data.
+
+mod accounts;
+mod delegated_admins;
+mod directory;
+mod feed;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+
+use accounts::Accounts;
+pub use delegated_admins::Trust;
+pub use directory::{Entry, EntryId, EntryRename, OwnPhoto, Person, Renewal, Verified};
+use hearth_base::clock::Timestamp;
+use hearth_base::formats::Since;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_base::secrets::{ScramHash, Verifier};
+use hearth_base::stanza;
+use serde::{Deserialize, Serialize};
+
+use super::changes::{Kind, Touch, touches};
+use super::diff::{Values, difference};
+use super::encoding::{self, DecodeError};
+use super::messages::{Handling, Message};
+use super::permissions::Rights;
+use super::util::prefix_scan::beginning;
+use super::{
+    Answer, Collection, Context, Effect, Event, Facts, Item, Output, Question, Records, Refusal,
+    Reply,
+};
+
+/// A property of an account: key and value.
+pub type Property = (String, String);
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct User {
+    /// Display name.
+    pub name: Option<Box<str>>,
+    /// Email address.
+    pub email: Option<Box<str>>,
+    /// Verifies the password.
+    pub verifier: Verifier,
+    /// When the account was created.
+    pub created: Timestamp,
+    /// When the account last changed.
+    pub modified: Timestamp,
+    /// Properties, sorted by key, each key once.
+    pub properties: Box<[Property]>,
+    /// The user's permissions as a delegated administrator.
+    #[serde(with = "Since::<2>")]
+    pub rights: Option<Arc<Rights>>,
+    /// The LDAP entry, if the account comes from the directory.
+    #[serde(with = "Since::<2>")]
+    pub entry: Option<Arc<Entry>>,
+}
+
+impl User {
+    /// Whether the account has only a weak hash (SCRAM-SHA-1), migrated from another server.
+    pub fn lacks_sha256(&self) -> bool {
+        !self.verifier.has(ScramHash::Sha256)
+    }
+
+    /// For the audit log.
+    fn values(&self) -> Values {
+        let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
+        let properties = self.properties.iter();
+        let properties = properties.map(|(key, value)| format!("{key}={value}"));
+        vec![
+            ("name", text(&self.name)),
+            ("mail", text(&self.email)),
+            ("properties", properties.collect::<Vec<_>>().join(", ")),
+        ]
+    }
+}
+
+/// An account to be created.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct NewUser {
+    pub username: Localpart,
+    /// The name as the client sent it, for error messages.
+    pub given: String,
+    /// Display name.
+    pub name: Option<Box<str>>,
+    pub email: Option<Box<str>>,
+    pub verifier: Verifier,
+    /// If a key is repeated, the last value wins.
+    pub properties: Vec<Property>,
+}
+
+/// New values for an account. `None` keeps the old value.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Changes {
+    pub verifier: Option<Verifier>,
+    /// The display name. `Some(None)` removes it.
+    pub name: Option<Option<Box<str>>>,
+    /// `Some(None)` removes it.
+    pub email: Option<Option<Box<str>>>,
+    /// Replaces all properties.
+    pub properties: Option<Vec<Property>>,
+}
+
+/// Commands on accounts.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Command {
+    /// Creates all of them, or none.
+    Create(Vec<NewUser>),
+    /// Changes an account.
+    Update {
+        username: Localpart,
+        changes: Changes,
+    },
+    /// Renames an account with everything that belongs to it, and changes it.
+    Rename {
+        from: Localpart,
+        to: Localpart,
+        /// The new name as the client sent it, for error messages.
+        given: String,
+        changes: Changes,
+    },
+    /// Deletes an account and everything that belongs to it.
+    Delete(Localpart),
+    /// Hash upgrade: replaces the credentials with stronger ones for the same password. Does
+    /// nothing if they have changed in the meantime.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Strengthen(Strengthening),
+    /// Imports accounts from another server, with their credentials and timestamps. Each may be
+    /// refused individually.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Put(Transfer),
+    /// Grants or revokes the permissions of a delegated administrator.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Entrust(Trust),
+    /// Syncs users from the LDAP directory.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Renew(Renewal),
+    /// Marks users as missing from the directory. Replies with how many of them this locks.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Miss(Vec<Localpart>),
+    /// Records a password that the directory has verified.
+    #[serde(serialize_with = "Since::<2>::variant")]
+    Remember(Verified),
+    /// Renames an account because its directory entry has a new username.
+    #[serde(serialize_with = "Since::<3>::variant")]
+    RenameEntry(EntryRename),
+}
+
+/// Accounts imported from another server.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Transfer {
+    /// Each with its name.
+    pub accounts: Vec<(Localpart, User)>,
+    /// Whether they replace existing accounts of the same name. Otherwise they are refused.
+    pub replaces: bool,
+}
+
+/// Stronger credentials for an account.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Strengthening {
+    pub username: Localpart,
+    /// The credentials that the password was verified against.
+    pub old: Verifier,
+    pub new: Verifier,
+}
+
+/// All accounts.
+#[derive(Clone, Debug, Default)]
+pub struct Users {
+    by_name: Accounts,
+}
+
+impl Users {
+    /// The account of this name.
+    pub fn get(&self, username: &str) -> Option<&Arc<User>> {
+        self.by_name.get(username)
+    }
+
+    /// Whether there is an account of this name.
+    pub fn contains(&self, username: &str) -> bool {
+        self.by_name.contains_key(username)
+    }
+
+    /// How many accounts there are.
+    pub fn len(&self) -> usize {
+        self.by_name.len()
+    }
+
+    /// How many accounts [lack](User::lacks_sha256) a SCRAM-SHA-256 credential.
+    pub fn without_sha256(&self) -> usize {
+        self.by_name.without_sha256()
+    }
+
+    /// Picks an account deterministically. The same seed gives the same account until accounts with
+    /// nearby names are created or deleted.
+    pub fn any(&self, seed: &[u8]) -> Option<&Arc<User>> {
+        let letter = |byte: &u8| char::from(b'a' + byte % 26);
+        let near: String = seed.iter().take(8).map(letter).collect();
+        let from = (Bound::Included(near.as_str()), Bound::Unbounded);
+        let after = self.by_name.range::<_, str>(from).next();
+        let (_, user) = after.or_else(|| self.by_name.iter().next())?;
+        Some(user)
+    }
+
+    /// The accounts after `name`, in order.
+    pub fn after(
+        &self,
+        name: Option<&Localpart>,
+    ) -> impl Iterator<Item = (&Localpart, &Arc<User>)> {
+        let from = name.map_or(Bound::Unbounded, Bound::Excluded);
+        self.by_name.range::<_, Localpart>((from, Bound::Unbounded))
+    }
+
+    /// The accounts whose names begin with `prefix`, after the name `after`.
+    pub fn beginning<'s>(
+        &'s self,
+        prefix: &'s str,
+        after: &str,
+    ) -> impl Iterator<Item = (&'s Localpart, &'s Arc<User>)> + use<'s> {
+        beginning(&self.by_name, prefix, after)
+    }
+
+    fn create(
+        &mut self,
+        cx: &Context,
+        new: Vec<NewUser>,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        if let Some(taken) = new.iter().find(|user| self.contains(&user.username)) {
+            return Err(Refusal::UserExists(taken.given.clone()));
+        }
+        let welcome = facts.welcome().filter(|_| cx.format >= 2);
+        let welcome: Option<Arc<str>> = welcome.map(|text| stanza::note(text).into());
+        let mut output = Output::default();
+        for user in new {
+            let account = User {
+                name: user.name,
+                email: user.email,
+                verifier: user.verifier,
+                created: cx.at,
+                modified: cx.at,
+                properties: sorted(user.properties),
+                rights: None,
+                entry: None,
+            };
+            self.by_name
+                .insert(user.username.clone(), Arc::new(account));
+            let welcome = welcome.clone();
+            let welcome = welcome.map(|stanza| greet(cx, &user.username, stanza));
+            output.effects.extend(welcome);
+            output.events.push(Event::UserCreated(user.username));
+        }
+        Ok(output)
+    }
+
+    fn transfer(&mut self, Transfer { accounts, replaces }: Transfer) -> Output {
+        let mut output = Output::default();
+        let mut put = |(name, user): (Localpart, User)| {
+            let old = self.by_name.get(&name);
+            if old.is_some() && !replaces {
+                return Some(Refusal::UserExists(name.to_string()));
+            }
+            if let Some(entry) = old.and_then(|old| old.entry.as_ref()) {
+                return Some(Refusal::InDirectory(entry.dn.to_string()));
+            }
+            if old.is_none() {
+                output.events.push(Event::UserCreated(name.clone()));
+            } else if old.is_some_and(|old| old.verifier != user.verifier) {
+                let changed = Effect::PasswordChanged(name.clone());
+                output.effects.push(changed);
+            }
+            // Imported accounts carry no permissions, so the existing ones are kept.
+            let rights = old.and_then(|old| old.rights.clone());
+            let user = User { rights, ..user };
+            self.by_name.insert(name, Arc::new(user));
+            None
+        };
+        let each = accounts.into_iter().map(&mut put).collect();
+        output.reply = Some(Reply::Each(each));
+        output
+    }
+
+    fn changed(
+        &self,
+        cx: &Context,
+        username: &Localpart,
+        changes: Changes,
+    ) -> Result<User, Refusal> {
+        let found = self
+            .get(username)
+            .ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
+        let mut user = User::clone(found);
+        user.modified = cx.at;
+        if changes.verifier.is_some() {
+            // The ownership check would have refused this if a directory were configured. The
+            // account becomes a local one.
+            user.entry = None;
+        }
+        user.verifier = changes.verifier.unwrap_or(user.verifier);
+        user.name = changes.name.unwrap_or(user.name);
+        user.email = changes.email.unwrap_or(user.email);
+        user.properties = changes.properties.map_or(user.properties, sorted);
+        Ok(user)
+    }
+
+    fn rename(
+        &mut self,
+        cx: &Context,
+        from: Localpart,
+        to: Localpart,
+        given: String,
+        changes: Changes,
+    ) -> Result<Output, Refusal> {
+        let user = self.changed(cx, &from, changes)?;
+        if self.contains(&to) {
+            return Err(Refusal::UserExists(given));
+        }
+        self.by_name.remove(&from);
+        self.by_name.insert(to.clone(), Arc::new(user));
+        Ok(Output::with_effect(Effect::UserRenamed { from, to }))
+    }
+
+    /// The password itself is unchanged, so this has no effects.
+    fn strengthen(&mut self, better: Strengthening) {
+        let Strengthening { username, old, new } = better;
+        if let Some(user) = self.get(&username).filter(|user| user.verifier == old) {
+            let user = User {
+                verifier: new,
+                ..User::clone(user)
+            };
+            self.by_name.insert(username, Arc::new(user));
+        }
+    }
+
+    fn delete(&mut self, username: Localpart) -> Result<Output, Refusal> {
+        self.by_name
+            .remove(&username)
+            .ok_or_else(|| Refusal::UserNotFound(username.to_string()))?;
+        Ok(Output {
+            events: vec![Event::UserDeleted(username.clone())],
+            ..Output::with_effect(Effect::UserDeleted(username))
+        })
+    }
+}
+
+/// The welcome message from the server to a new user.
+fn greet(cx: &Context, username: &Localpart, stanza: Arc<str>) -> Effect {
+    Effect::MessageOffered(Arc::new(Message {
+        from: BareJid::new(None, &cx.domain).into(),
+        to: BareJid::new(Some(username), &cx.domain).into(),
+        stanza,
+        handling: Handling {
+            has_body: true,
+            ..Handling::default()
+        },
+    }))
+}
+
+/// Sorts by key. If a key is repeated, the last value wins.
+fn sorted(properties: Vec<Property>) -> Box<[Property]> {
+    let by_key: BTreeMap<String, String> = properties.into_iter().collect();
+    by_key.into_iter().collect()
+}
+
+impl Collection for Users {
+    type Command = Command;
+
+    fn questions(command: &Command) -> Vec<Question> {
+        match command {
+            Command::Entrust(trust) => vec![Question::IsAdmin(trust.jid.clone())],
+            Command::Create(_) => vec![Question::Welcome],
+            _ => Vec::new(),
+        }
+    }
+
+    fn answer(&self, question: &Question) -> Answer {
+        match question {
+            Question::User(name) => Answer::User(self.get(name).cloned()),
+            _ => Answer::Unknown,
+        }
+    }
+
+    fn content(&self, item: &Item) -> Option<Vec<u8>> {
+        match item {
+            Item::User(name) => self.get(name).map(|user| match user.entry {
+                Some(_) => encoding::record(&user.lasting()),
+                None => encoding::record(user),
+            }),
+            _ => None,
+        }
+    }
+
+    fn execute(
+        &mut self,
+        cx: &Context,
+        command: Command,
+        facts: &Facts,
+    ) -> Result<Output, Refusal> {
+        match command {
+            Command::Create(new) => self.create(cx, new, facts),
+            Command::Update { username, changes } => {
+                let new_password = changes.verifier.is_some();
+                let user = self.changed(cx, &username, changes)?;
+                let old = self.get(&username).map(|old| old.values());
+                let changes = old.and_then(|old| difference(cx.format, &old, &user.values()));
+                self.by_name.insert(username.clone(), Arc::new(user));
+                let effect = new_password.then_some(Effect::PasswordChanged(username));
+                Ok(Output {
+                    effects: effect.into_iter().collect(),
+                    changes,
+                    ..Output::default()
+                })
+            }
+            Command::Rename {
+                from,
+                to,
+                given,
+                changes,
+            } => self.rename(cx, from, to, given, changes),
+            Command::Delete(username) => self.delete(username),
+            Command::Strengthen(better) => {
+                self.strengthen(better);
+                Ok(Output::default())
+            }
+            Command::Put(transfer) => Ok(self.transfer(transfer)),
+            Command::Entrust(trust) => self.entrust(cx, trust, facts),
+            Command::Renew(renewal) => Ok(self.renew(cx, renewal)),
+            Command::Miss(people) => Ok(self.miss(cx, people)),
+            Command::Remember(verified) => Ok(self.remember(cx, verified)),
+            Command::RenameEntry(rename) => self.rename_entry(cx, rename),
+        }
+    }
+
+    fn on_effect(&mut self, cx: &Context, effect: Effect) -> Output {
+        match effect {
+            Effect::AdminsChanged { after, .. } => {
+                let users = after.iter().filter_map(|jid| jid.local_user(&cx.domain));
+                users.for_each(|username| self.promote(&username));
+                Output::default()
+            }
+            Effect::RostersAffected(rosters) => rosters.into_output(|owner| self.contains(owner)),
+            Effect::MessageSent(message)
+                if message.to.node().is_some_and(|name| self.contains(name)) =>
+            {
+                Output::with_effect(Effect::MessageArrived(message))
+            }
+            _ => Output::default(),
+        }
+    }
+
+    fn track(&mut self) {
+        self.by_name.track();
+    }
+
+    fn derived_effects(&self, _: &Context) -> Vec<Effect> {
+        self.roster_effects()
+    }
+
+    fn touched(&mut self, _: &Context) -> Vec<Touch> {
+        let before = self.by_name.tracked();
+        let changed = self.by_name.since(&before);
+        let shown = |user: &Arc<User>| Some(user.lasting());
+        touches(Kind::Users, changed, |name, _| name.to_string(), shown)
+    }
+
+    fn records(&self) -> Records<'_> {
+        let record = |(name, user): (&Localpart, &Arc<User>)| encoding::record(&(name, user));
+        Box::new(self.by_name.iter().map(record))
+    }
+
+    fn restore(&mut self, record: &[u8]) -> Result<(), DecodeError> {
+        let (name, user): (Localpart, Arc<User>) = encoding::decode(record)?;
+        self.by_name.insert(name, user);
+        Ok(())
+    }
+}

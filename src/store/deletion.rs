@@ -1,0 +1,111 @@
+//! Throttled deletion of key ranges.
+//!
+//! There may be millions of records, or a few large ones, and a write waits for the deletions
+//! queued before it. Records are therefore deleted in small steps with pauses.
+
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep;
+
+use super::engine::{LedgerReader, Op, Order, Space};
+use super::writer::Writer;
+
+/// Maximum number of records deleted in one step.
+const RECORDS: u64 = 256;
+/// Maximum bytes deleted in one step, unless a single record is larger.
+const BYTES: usize = 4 * 1024 * 1024;
+/// How many records are read into memory at a time.
+const READ: usize = 4;
+
+/// The pause after a step, as a multiple of the time that the step took.
+const PAUSE_FACTOR: u32 = 2;
+const MAX_PAUSE: Duration = Duration::from_millis(100);
+
+/// Deletes records from one keyspace.
+pub struct Deletion {
+    pub reader: Arc<dyn LedgerReader>,
+    pub writer: Writer,
+    pub space: Space,
+}
+
+impl Deletion {
+    /// Deletes a prefix of `keys`, then pauses. Returns the key after the deleted range.
+    ///
+    /// # Errors
+    /// The writer has failed or is stopped.
+    pub async fn step(&self, keys: Range<u64>) -> io::Result<u64> {
+        let since = Instant::now();
+        let (reader, space, start) = (Arc::clone(&self.reader), self.space, keys.start);
+        let end = move || end_of_step(&*reader, space, keys);
+        let end = tokio::task::spawn_blocking(end)
+            .await
+            .map_err(io::Error::other)?;
+        // After a read error, delete only the first record.
+        let end = end.unwrap_or(start + 1);
+        let keys = start..end;
+        self.writer
+            .write_lazily(vec![Op::DeleteRange { space, keys }])
+            .await?;
+        sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        Ok(end)
+    }
+}
+
+/// The end of the prefix of `keys` that fits in one step. It includes at least the first key.
+fn end_of_step(reader: &dyn LedgerReader, space: Space, keys: Range<u64>) -> io::Result<u64> {
+    let end = keys.end.min(keys.start.saturating_add(RECORDS));
+    let (mut next, mut bytes) = (keys.start, 0);
+    while next < end {
+        let records = reader.range(space, next..end, Order::Ascending, READ)?;
+        next = records.last().map_or(end, |(last, _)| last + 1);
+        for (key, value) in records {
+            bytes += value.len();
+            if bytes > BYTES && key > keys.start {
+                return Ok(key);
+            }
+        }
+    }
+    Ok(end)
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::*;
+    use crate::engine::{Batch, LogEngine, MemoryDisk};
+
+    /// The end of each step when deleting values of these sizes.
+    fn steps(sizes: &[usize]) -> Vec<u64> {
+        let mut engine = MemoryDisk::new().open().unwrap();
+        let put = |(key, size): (u64, &usize)| Op::Put {
+            space: Space::Log,
+            key,
+            value: Bytes::from(vec![0; *size]),
+        };
+        let ops = (0..).zip(sizes).map(put).collect();
+        engine.write(Batch { ops }).unwrap();
+        let (reader, all) = (engine.reader(), sizes.len() as u64);
+        let next = |from: &u64| end_of_step(&*reader, Space::Log, *from..all).ok();
+        let ends = std::iter::successors(Some(0), |from| next(from).filter(|_| *from < all));
+        ends.skip(1).collect()
+    }
+
+    #[test]
+    fn a_step_has_few_records_and_few_bytes_or_a_single_record() {
+        assert_eq!(steps(&[100; 600]), [256, 512, 600]);
+        assert_eq!(steps(&[BYTES / 2; 5]), [2, 4, 5]);
+        assert_eq!(steps(&[1, 8 * BYTES, 1, 1, 8 * BYTES]), [1, 2, 4, 5]);
+    }
+
+    #[test]
+    fn keys_without_records_are_passed() {
+        let engine = MemoryDisk::new().open().unwrap();
+        let end = end_of_step(&*engine.reader(), Space::Log, 5..9);
+        assert_eq!(end.unwrap(), 9);
+    }
+}

@@ -1,0 +1,220 @@
+//! An ordered key-value store for the log, the tables and a few small records.
+//!
+//! Raft needs atomic batches and a reliable sync. The [`LogEngine`] trait specifies exactly that,
+//! so the underlying engine can be replaced. One thread writes; any thread may read.
+
+#[cfg(any(test, feature = "testing"))]
+mod memory;
+mod sled;
+
+use std::io;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+#[cfg(any(test, feature = "testing"))]
+pub use self::memory::MemoryDisk;
+pub use self::sled::SledEngine;
+
+/// The engine to open.
+#[derive(Clone, Debug)]
+pub enum Engine {
+    /// On disk, with a page cache of `cache_bytes`.
+    Sled { cache_bytes: u64 },
+    #[cfg(any(test, feature = "testing"))]
+    Memory(MemoryDisk),
+}
+
+impl Engine {
+    /// Whether `dir` holds a store. Changes nothing.
+    pub fn has_store(&self, dir: &Path) -> bool {
+        match self {
+            Self::Sled { .. } => SledEngine::exists(dir),
+            #[cfg(any(test, feature = "testing"))]
+            Self::Memory(_) => true,
+        }
+    }
+
+    /// Opens the store in `dir` or creates one. Blocks.
+    ///
+    /// # Errors
+    /// See [`SledEngine::open`].
+    pub fn open(&self, dir: &Path) -> io::Result<Box<dyn LogEngine>> {
+        Ok(match self {
+            Self::Sled { cache_bytes } => Box::new(SledEngine::open(dir, *cache_bytes)?),
+            #[cfg(any(test, feature = "testing"))]
+            Self::Memory(disk) => Box::new(disk.open()?),
+        })
+    }
+}
+
+/// A keyspace. All keyspaces share the batches and the sync of one store.
+///
+/// Except in [`Space::Meta`], new keys usually follow the last one. An engine may therefore pack
+/// adjacent keys into one record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[repr(u8)]
+pub enum Space {
+    /// Raft log entries by index.
+    Log = 1,
+    /// Small records under fixed keys, such as the vote. At most 4 KiB in total.
+    Meta = 2,
+    /// The audit log.
+    Audit = 3,
+    /// The message archive (MAM).
+    Archive = 4,
+    /// PubSub payloads.
+    Payloads = 5,
+    /// The change feed.
+    Changes = 6,
+}
+
+impl Space {
+    pub const ALL: [Self; 6] = [
+        Self::Log,
+        Self::Meta,
+        Self::Audit,
+        Self::Archive,
+        Self::Payloads,
+        Self::Changes,
+    ];
+}
+
+/// One change to the store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Op {
+    /// Stores `value` under `key`, replacing any older value.
+    Put {
+        space: Space,
+        key: u64,
+        value: Bytes,
+    },
+    /// Deletes `key`.
+    Delete { space: Space, key: u64 },
+    /// Deletes every key of `keys`.
+    DeleteRange { space: Space, keys: Range<u64> },
+}
+
+/// The memory that an operation takes besides its value, in bytes.
+const OP_OVERHEAD: usize = 32;
+
+impl Op {
+    /// The memory that it takes, in bytes.
+    pub fn size(&self) -> usize {
+        match self {
+            Self::Put { value, .. } => value.len().saturating_add(OP_OVERHEAD),
+            Self::Delete { .. } | Self::DeleteRange { .. } => OP_OVERHEAD,
+        }
+    }
+}
+
+/// Changes that are applied together and in order: a later one sees the earlier ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Batch {
+    pub ops: Vec<Op>,
+}
+
+/// The order in which a range is read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Order {
+    /// Smallest key first.
+    Ascending,
+    /// Largest key first.
+    Descending,
+}
+
+/// The write interface of a store, used by a single thread.
+///
+/// After the first error the state of the disk is unknown, so the caller must stop using the
+/// engine. In particular, a second `fsync` after a failed one proves nothing.
+pub trait LogEngine: Send + 'static {
+    /// Applies a batch atomically, even across a crash. Readers see it immediately, but it is
+    /// durable only after [`LogEngine::sync`]. A large batch performs syncs of its own.
+    ///
+    /// # Errors
+    /// The disk failed.
+    fn write(&mut self, batch: Batch) -> io::Result<()>;
+
+    /// Makes everything written so far durable.
+    ///
+    /// # Errors
+    /// The disk failed.
+    fn sync(&mut self) -> io::Result<()>;
+
+    /// How many bytes the next batch can have without needing a sync of its own.
+    fn room(&self) -> usize {
+        usize::MAX
+    }
+
+    /// A reader for any thread.
+    fn reader(&self) -> Arc<dyn LedgerReader>;
+
+    /// Releases the files. Readers get errors afterwards.
+    fn close(&mut self);
+}
+
+impl LogEngine for Box<dyn LogEngine> {
+    fn write(&mut self, batch: Batch) -> io::Result<()> {
+        (**self).write(batch)
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        (**self).sync()
+    }
+
+    fn room(&self) -> usize {
+        (**self).room()
+    }
+
+    fn reader(&self) -> Arc<dyn LedgerReader> {
+        (**self).reader()
+    }
+
+    fn close(&mut self) {
+        (**self).close();
+    }
+}
+
+/// Reads records from any thread, concurrently with the writer.
+pub trait LedgerReader: Send + Sync {
+    /// The value of `key`.
+    ///
+    /// # Errors
+    /// The disk failed or the record is corrupt.
+    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>>;
+
+    /// The first `limit` records of `keys` in the given order.
+    ///
+    /// # Errors
+    /// The disk failed or a record is corrupt.
+    fn range(
+        &self,
+        space: Space,
+        keys: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>>;
+}
+
+/// The error for corrupt stored data.
+pub fn damaged(what: impl std::fmt::Display) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, format!("damaged store: {what}"))
+}
+
+/// The first `limit` items in the given order, from items in ascending order.
+pub fn first_in_order<T>(
+    items: impl DoubleEndedIterator<Item = T>,
+    order: Order,
+    limit: usize,
+) -> Vec<T> {
+    match order {
+        Order::Ascending => items.take(limit).collect(),
+        Order::Descending => items.rev().take(limit).collect(),
+    }
+}
+
+fn closed() -> io::Error {
+    io::Error::new(io::ErrorKind::NotConnected, "the store is closed")
+}

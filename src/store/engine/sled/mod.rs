@@ -1,0 +1,277 @@
+//! The log engine on disk: the embedded key-value store sled, version 0.34.7.
+//!
+//! sled alone does not provide the guarantees of [`LogEngine`]. This module adds what is missing:
+//!
+//! - *Sync.* sled's `flush` does not call `fsync`. [`SyncedDb`] calls `fdatasync` after it, and as
+//!   often as sled's recovery requires.
+//! - *Atomic batches.* sled writes its file in order, so a crash can only truncate it. The last
+//!   record of every batch is its [`CommitRecord`]. If that is on disk, the whole batch is.
+//!   [`SledEngine::open`] deletes the records of a batch without one.
+//! - *Corruption detection.* sled silently truncates a tail that it cannot read.
+//!   [`DurableWatermark`] counts the synced batches in a separate file. A store that has fewer
+//!   batches is rejected.
+//! - *Safe startup.* sled cannot open what a start on a full disk leaves behind. [`mod@opening`]
+//!   handles that.
+//! - *Bounded file size.* sled reuses too little of the deleted space. [`Defragmenter`] reclaims
+//!   it.
+//!
+//! ```text
+//! writer ── Batch ──▶ WriteSet ──▶ records of at most 4 KiB, then the CommitRecord ──▶ sled
+//! ```
+//!
+//! [`record`] describes the bytes of a record.
+
+mod commit_record;
+mod defragmenter;
+mod opening;
+mod reader;
+mod record;
+mod replacement;
+mod synced_db;
+mod watermark;
+mod write_set;
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use arc_swap::ArcSwapOption;
+
+use self::commit_record::CommitRecord;
+use self::defragmenter::Defragmenter;
+use self::reader::SledReader;
+use self::synced_db::SyncedDb;
+use self::watermark::DurableWatermark;
+use self::write_set::{RecordChanges, WriteSet};
+use super::{Batch, LedgerReader, LogEngine, Op, Space, damaged};
+
+/// sled's handle, shared with the readers. `None` once the engine is closed.
+type SharedDb = Arc<ArcSwapOption<::sled::Db>>;
+
+/// A [`LogEngine`] on top of sled.
+pub struct SledEngine {
+    db: SyncedDb,
+    watermark: DurableWatermark,
+    /// The commit record of the newest batch.
+    commit: CommitRecord,
+    defragmenter: Defragmenter,
+    /// Readers hold it shared. The writer holds it exclusively while a batch moves values between
+    /// records.
+    layout: Arc<RwLock<()>>,
+}
+
+impl SledEngine {
+    /// Whether `dir` holds a store.
+    pub fn exists(dir: &Path) -> bool {
+        dir.join("db").exists()
+    }
+
+    /// Opens the store in `dir` or creates one. `cache_bytes` bounds sled's page cache. Blocks.
+    ///
+    /// # Errors
+    /// Another process uses it ([`io::ErrorKind::ResourceBusy`]), it is corrupt
+    /// ([`io::ErrorKind::InvalidData`]), or the disk is full ([`io::ErrorKind::StorageFull`]) or
+    /// failed.
+    pub fn open(dir: &Path, cache_bytes: u64) -> io::Result<Self> {
+        let is_new = !Self::exists(dir);
+        std::fs::create_dir_all(dir)?;
+        let watermark = DurableWatermark::open(dir)?;
+        if is_new && watermark.is_some() {
+            return Err(damaged("the log is gone, but its watermark file exists"));
+        }
+        opening::prepare(dir, !is_new)?;
+        let db = open_sled(dir, cache_bytes)?;
+        let file = sync_files(dir, &db, is_new)?;
+        let commit = CommitRecord::read(&db)?;
+        let mut watermark = match watermark {
+            Some(watermark) => watermark,
+            None if db.is_empty() => DurableWatermark::create(dir)?,
+            None => {
+                return Err(damaged(
+                    "the watermark file, which records how much of the log was synced, is gone",
+                ));
+            }
+        };
+        if commit.batch < watermark.batches() {
+            return Err(damaged(format_args!(
+                "the log ends at batch {}, but {} were synced",
+                commit.batch,
+                watermark.batches()
+            )));
+        }
+        watermark.set(commit.batch)?;
+        let mut db = SyncedDb::new(Arc::new(ArcSwapOption::from_pointee(db)), file);
+        delete_uncommitted(&mut db, &commit)?;
+        Ok(Self {
+            db,
+            watermark,
+            commit,
+            defragmenter: Defragmenter::new(dir, cache_bytes),
+            layout: Arc::default(),
+        })
+    }
+
+    /// Calls `hook` after each sync, with the length of everything sled has written so far. Also
+    /// disables defragmentation.
+    #[cfg(any(test, feature = "testing"))]
+    pub fn on_sync(&mut self, hook: impl FnMut(i64) + Send + 'static) {
+        self.db.on_sync = Some(Box::new(hook));
+        self.defragmenter.due_at = u64::MAX;
+    }
+
+    /// Writes the records of a batch, its commit record last.
+    fn store(&mut self, changes: RecordChanges) -> io::Result<()> {
+        let (commit_key, commit) = self.commit.encode()?;
+        let keys = self.defragmenter.is_running().then(|| changes.keys());
+        match changes {
+            // Cheaper than a sled batch, and as safe: after a crash nothing reads beyond the ends
+            // in the commit record. The last key is inserted first, so that a concurrent reader
+            // finds a value only once all its chunks exist.
+            RecordChanges::Append(records) => {
+                for (key, record) in records.into_iter().rev() {
+                    self.db.insert(&key, record)?;
+                }
+                self.db.insert(commit_key, commit)?;
+            }
+            RecordChanges::Update(mut records) => {
+                records.insert(commit_key.to_vec(), Some(commit));
+                self.db.apply(records)?;
+            }
+        }
+        if let Some(mut keys) = keys {
+            keys.push(commit_key.to_vec());
+            self.defragmenter.changed(keys);
+        }
+        Ok(())
+    }
+
+    /// Starts a defragmentation copy if one is due, and switches to one that is ready. Called
+    /// before each write.
+    pub fn defragment(&mut self) -> io::Result<()> {
+        let ready = self.defragmenter.poll(&self.db.db()?, self.db.length()?);
+        if let Some(replacement) = ready {
+            let (db, file) = replacement.install()?;
+            self.db.replace(db, file);
+        }
+        Ok(())
+    }
+}
+
+impl LogEngine for SledEngine {
+    fn write(&mut self, batch: Batch) -> io::Result<()> {
+        self.defragment()?;
+        let db = self.db.db()?;
+        let CommitRecord { meta, ends, .. } = &mut self.commit;
+        let mut writes = WriteSet::new(&db, ends);
+        for op in batch.ops {
+            match op {
+                Op::Put {
+                    space: Space::Meta,
+                    key,
+                    value,
+                } => drop(meta.insert(key, value)),
+                Op::Delete {
+                    space: Space::Meta,
+                    key,
+                } => drop(meta.remove(&key)),
+                Op::DeleteRange {
+                    space: Space::Meta,
+                    keys,
+                } => meta.retain(|key, _| !keys.contains(key)),
+                Op::Put { space, key, value } => writes.put(space, key, value)?,
+                Op::Delete { space, key } => writes.delete(space, key..key.saturating_add(1))?,
+                Op::DeleteRange { space, keys } => writes.delete(space, keys)?,
+            }
+        }
+        let layout = writes.moves_values().then(|| Arc::clone(&self.layout));
+        let changes = writes.into_changes()?;
+        let layout = layout.as_deref().map(RwLock::write);
+        let _exclusive = layout.map(|guard| guard.unwrap_or_else(PoisonError::into_inner));
+        self.commit.batch += 1;
+        self.store(changes)
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        self.db.sync()?;
+        self.watermark.set(self.commit.batch)
+    }
+
+    fn room(&self) -> usize {
+        self.db.room()
+    }
+
+    fn reader(&self) -> Arc<dyn LedgerReader> {
+        Arc::new(SledReader::new(self.db.shared(), Arc::clone(&self.layout)))
+    }
+
+    /// Returns once the files are released.
+    fn close(&mut self) {
+        if self.db.db().is_err() {
+            return;
+        }
+        self.defragmenter.stop();
+        if let Err(error) = self.watermark.sync() {
+            tracing::warn!(%error, "cannot sync the log's watermark file");
+        }
+        if let Err(error) = self.db.close() {
+            tracing::warn!(%error, "cannot tell whether the log engine has released its files");
+        }
+    }
+}
+
+impl Drop for SledEngine {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+fn open_sled(dir: &Path, cache_bytes: u64) -> io::Result<::sled::Db> {
+    let opened = ::sled::Config::new()
+        .path(dir)
+        .cache_capacity(cache_bytes)
+        .mode(::sled::Mode::HighThroughput)
+        .flush_every_ms(None)
+        .use_compression(false)
+        .open();
+    opened.map_err(|error| match error {
+        ::sled::Error::Io(e) if e.to_string().contains("could not acquire lock") => io::Error::new(
+            io::ErrorKind::ResourceBusy,
+            format!("{} is in use by another process", dir.display()),
+        ),
+        other => failed(other),
+    })
+}
+
+/// Syncs whatever a crash left in the page cache, because new batches build on it. Returns sled's
+/// file.
+fn sync_files(dir: &Path, db: &::sled::Db, is_new: bool) -> io::Result<File> {
+    let file = File::open(dir.join("db"))?;
+    file.sync_data()?;
+    if is_new {
+        db.flush().map_err(failed)?;
+        file.sync_all()?;
+        File::open(dir)?.sync_all()?;
+    }
+    Ok(file)
+}
+
+/// Deletes what an unfinished batch appended.
+fn delete_uncommitted(db: &mut SyncedDb, commit: &CommitRecord) -> io::Result<()> {
+    let stored = db.db()?;
+    for space in Space::ALL {
+        let uncommitted = record::key_range(space, commit.end_of(space)..u64::MAX);
+        for key in stored.range(uncommitted).keys() {
+            db.remove(&key.map_err(failed)?)?;
+        }
+    }
+    Ok(())
+}
+
+fn failed(error: ::sled::Error) -> io::Error {
+    match error {
+        ::sled::Error::Io(e) => e,
+        ::sled::Error::Corruption { .. } => damaged("the log engine found corrupt pages"),
+        other => damaged(other),
+    }
+}

@@ -1,0 +1,156 @@
+//! Writes to sled, and syncs its file before sled relies on what it wrote.
+//!
+//! sled treats whatever it has handed to the kernel as durable. It records that in the header of
+//! its next segment, and then reuses the space of older copies. After a power failure it trusts the
+//! newest header that it finds, and looks for gaps only after it. If the file was not synced in
+//! between, the pages before that header may be lost, and with them the whole store. [`SyncedDb`]
+//! therefore never lets sled write more than [`MAX_UNSYNCED`] between two syncs.
+
+use std::fs::File;
+use std::io::{self, Seek, SeekFrom};
+use std::sync::Arc;
+
+use super::{SharedDb, failed};
+use crate::engine::closed;
+
+/// The most that sled may write between two syncs: one segment of its file. With two segments, 1 of
+/// 10 emulated power failures corrupted the store; with one, 0 of 48.
+const MAX_UNSYNCED: usize = 512 * 1024;
+
+/// sled's write amplification for a new record: it rewrites the neighbours, more than once while a
+/// leaf fills up. Measured: 3 to 4.7.
+const WRITE_FACTOR: usize = 4;
+
+/// The space that a record takes besides its bytes.
+pub(super) const RECORD_OVERHEAD: usize = 32;
+
+/// How many bytes sled writes to delete a record. Measured: 2 to 5 KiB.
+const DELETE_COST: usize = 5 * 1024;
+
+/// A sled database with a bound on unsynced writes.
+pub(super) struct SyncedDb {
+    db: SharedDb,
+    /// sled's file.
+    file: File,
+    /// An estimate of the bytes that sled has written since the last sync.
+    unsynced: usize,
+    /// Called after each sync, with the length of everything sled has written so far.
+    #[cfg(any(test, feature = "testing"))]
+    pub on_sync: Option<Box<dyn FnMut(i64) + Send>>,
+}
+
+impl SyncedDb {
+    /// Everything in `file` must be durable.
+    pub fn new(db: SharedDb, file: File) -> Self {
+        Self {
+            db,
+            file,
+            unsynced: 0,
+            #[cfg(any(test, feature = "testing"))]
+            on_sync: None,
+        }
+    }
+
+    pub fn db(&self) -> io::Result<Arc<::sled::Db>> {
+        self.db.load_full().ok_or_else(closed)
+    }
+
+    /// The handle for readers.
+    pub fn shared(&self) -> SharedDb {
+        Arc::clone(&self.db)
+    }
+
+    /// How many bytes of records can be inserted before the next sync.
+    pub fn room(&self) -> usize {
+        MAX_UNSYNCED.saturating_sub(self.unsynced) / WRITE_FACTOR
+    }
+
+    /// The length of the file.
+    pub fn length(&mut self) -> io::Result<u64> {
+        self.file.seek(SeekFrom::End(0))
+    }
+
+    /// Switches to another file, which must be fully synced.
+    pub fn replace(&mut self, db: ::sled::Db, file: File) {
+        let db = self.db.swap(Some(Arc::new(db)));
+        let file = std::mem::replace(&mut self.file, file);
+        self.unsynced = 0;
+        // The last close of a large deleted file blocks on the disk, so do it on another thread. If
+        // none can be spawned, it happens here.
+        drop(std::thread::Builder::new().spawn(move || release(db, &file)));
+    }
+
+    /// Inserts a record. A power failure may keep it and lose the next one.
+    pub fn insert(&mut self, key: &[u8], record: Vec<u8>) -> io::Result<()> {
+        self.sync_before(insert_cost(&record))?;
+        self.db()?.insert(key, record).map(drop).map_err(failed)
+    }
+
+    /// Deletes a record. After a power failure, later deletions may be lost.
+    pub fn remove(&mut self, key: &[u8]) -> io::Result<()> {
+        self.sync_before(DELETE_COST)?;
+        self.db()?.remove(key).map(drop).map_err(failed)
+    }
+
+    /// Replaces or deletes (`None`) records atomically.
+    ///
+    /// sled treats no part of a batch as durable until it has handed all of it to the kernel. So a
+    /// large batch needs a sync before and after, but none in between.
+    pub fn apply(
+        &mut self,
+        changes: impl IntoIterator<Item = (Vec<u8>, Option<Vec<u8>>)>,
+    ) -> io::Result<()> {
+        let mut batch = ::sled::Batch::default();
+        let mut cost = 0;
+        for (key, record) in changes {
+            cost += record.as_deref().map_or(DELETE_COST, insert_cost);
+            match record {
+                Some(record) => batch.insert(key, record),
+                None => batch.remove(key),
+            }
+        }
+        self.sync_before(cost)?;
+        self.db()?.apply_batch(batch).map_err(failed)?;
+        if self.unsynced > MAX_UNSYNCED {
+            self.sync()?;
+        }
+        Ok(())
+    }
+
+    /// Makes everything durable.
+    pub fn sync(&mut self) -> io::Result<()> {
+        let db = self.db()?;
+        db.flush().map_err(failed)?;
+        self.file.sync_data()?;
+        self.unsynced = 0;
+        #[cfg(any(test, feature = "testing"))]
+        if let Some(hook) = &mut self.on_sync {
+            hook(db.context.pagecache.log.stable_offset());
+        }
+        Ok(())
+    }
+
+    /// Syncs if a write of this cost would exceed the bound, and counts it.
+    fn sync_before(&mut self, cost: usize) -> io::Result<()> {
+        if self.unsynced > 0 && self.unsynced + cost > MAX_UNSYNCED {
+            self.sync()?;
+        }
+        self.unsynced += cost;
+        Ok(())
+    }
+
+    /// Closes sled and waits until its files are released.
+    pub fn close(&self) -> io::Result<()> {
+        release(self.db.swap(None), &self.file)
+    }
+}
+
+/// sled's threads hold its file slightly longer than we do. Taking its lock waits for them.
+fn release(db: Option<Arc<::sled::Db>>, file: &File) -> io::Result<()> {
+    drop(db);
+    file.lock().and_then(|()| file.unlock())
+}
+
+fn insert_cost(record: &[u8]) -> usize {
+    (record.len() + RECORD_OVERHEAD) * WRITE_FACTOR
+}

@@ -1,0 +1,246 @@
+//! Translates the operations of one batch into changes to sled's records.
+//!
+//! A batch may change a key twice, and sled's own batch is unordered, so the operations are merged
+//! here first.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+
+use bytes::Bytes;
+
+use super::commit_record::Ends;
+use super::failed;
+use super::reader::record_before;
+use super::record::{self, BLOCK_OVERHEAD, Chunks, MAX_RECORD, Record};
+use crate::engine::Space;
+
+/// The changes of a batch so far.
+///
+/// A block that loses some of its values keeps its key, so a concurrent reader always finds the
+/// others. Only when a value inside a block is *replaced* are all its values rewritten, possibly
+/// under other keys. Readers must wait for such a batch: see [`WriteSet::moves_values`].
+pub(super) struct WriteSet<'a> {
+    db: &'a ::sled::Db,
+    ends: &'a mut Ends,
+    /// Whether every change so far adds a key past the end of its keyspace.
+    only_appends: bool,
+    moves_values: bool,
+    /// Values that need a new record.
+    new_values: BTreeMap<(Space, u64), Bytes>,
+    /// Records that are changed, or deleted (`None`), by their keys.
+    old_records: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+}
+
+/// The records that a batch changes, by their keys.
+pub(super) enum RecordChanges {
+    /// New records past the ends of their keyspaces.
+    Append(BTreeMap<Vec<u8>, Vec<u8>>),
+    /// Any records; `None` deletes one.
+    Update(BTreeMap<Vec<u8>, Option<Vec<u8>>>),
+}
+
+impl RecordChanges {
+    pub(super) fn keys(&self) -> Vec<Vec<u8>> {
+        match self {
+            Self::Append(records) => records.keys().cloned().collect(),
+            Self::Update(records) => records.keys().cloned().collect(),
+        }
+    }
+}
+
+impl<'a> WriteSet<'a> {
+    pub(super) fn new(db: &'a ::sled::Db, ends: &'a mut Ends) -> Self {
+        Self {
+            db,
+            ends,
+            only_appends: true,
+            moves_values: false,
+            new_values: BTreeMap::new(),
+            old_records: BTreeMap::new(),
+        }
+    }
+
+    /// Stores `value` under `key`, replacing any older value.
+    pub(super) fn put(&mut self, space: Space, key: u64, value: Bytes) -> io::Result<()> {
+        if !self.extend(space, key) {
+            // Log replay after a restart writes the same values again.
+            if self.stored_value_is(space, key, &value)? {
+                return Ok(());
+            }
+            self.dissolve_block_around(space, key)?;
+            self.delete(space, key..key.saturating_add(1))?;
+        }
+        self.new_values.insert((space, key), value);
+        Ok(())
+    }
+
+    /// Extends the keyspace to include `key`. `false` if `key` was already before its end.
+    fn extend(&mut self, space: Space, key: u64) -> bool {
+        let end = self.ends.entry(space as u8).or_insert(0);
+        let is_behind = key >= *end;
+        *end = key.saturating_add(1).max(*end);
+        is_behind
+    }
+
+    /// Deletes `keys`.
+    pub(super) fn delete(&mut self, space: Space, keys: Range<u64>) -> io::Result<()> {
+        if keys.is_empty() {
+            return Ok(());
+        }
+        self.only_appends = false;
+        let range = (space, keys.start)..(space, keys.end);
+        let put_before: Vec<_> = self.new_values.range(range).map(|(key, _)| *key).collect();
+        for key in put_before {
+            self.new_values.remove(&key);
+        }
+        // Records do not overlap. So only the first and the last one may hold keys outside the
+        // range.
+        let outermost = [
+            self.record_with(space, keys.start)?,
+            self.record_with(space, keys.end - 1)?,
+        ];
+        for key in self.db.range(record::key_range(space, keys.clone())).keys() {
+            self.old_records.insert(key.map_err(failed)?.to_vec(), None);
+        }
+        for record in outermost {
+            if let Some((first, Record::Block(values))) = record {
+                self.delete_from_block(space, first, values, &keys)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn stored_value_is(&self, space: Space, key: u64, value: &Bytes) -> io::Result<bool> {
+        Ok(match self.record_with(space, key)? {
+            Some((_, Record::Value(stored))) => stored == value,
+            Some((first, Record::Block(values))) => (first..)
+                .zip(&values)
+                .any(|(at, stored)| at == key && stored.as_ref() == Some(value)),
+            Some((_, Record::Chunked(_))) | None => false,
+        })
+    }
+
+    /// Deletes the block that holds `key`, if any, and keeps its values as new ones.
+    fn dissolve_block_around(&mut self, space: Space, key: u64) -> io::Result<()> {
+        if let Some((first, Record::Block(values))) = self.record_with(space, key)? {
+            self.moves_values = true;
+            self.old_records
+                .insert(record::record_key(space, first), None);
+            self.new_values.extend(
+                (first..)
+                    .zip(values)
+                    .filter_map(|(at, value)| Some(((space, at), value?))),
+            );
+        }
+        Ok(())
+    }
+
+    /// The stored record that holds `key`, as this batch has left it so far, and the first key of
+    /// that record.
+    fn record_with(&self, space: Space, key: u64) -> io::Result<Option<(u64, Record)>> {
+        let found = record_before(self.db, space, key.saturating_add(1))?;
+        let Some((first, stored)) = found else {
+            return Ok(None);
+        };
+        let record_key = record::record_key(space, first);
+        let record = match self.old_records.get(&record_key) {
+            Some(None) => return Ok(None),
+            Some(Some(changed)) => record::decode(&record_key, changed)?,
+            None => record::decode(&record_key, &stored)?,
+        };
+        let keys = match &record {
+            Record::Block(values) => values.len() as u64,
+            Record::Value(_) | Record::Chunked(_) => 1,
+        };
+        Ok((key - first < keys).then_some((first, record)))
+    }
+
+    fn delete_from_block(
+        &mut self,
+        space: Space,
+        first: u64,
+        mut values: Vec<Option<Bytes>>,
+        deleted: &Range<u64>,
+    ) -> io::Result<()> {
+        for (key, value) in (first..).zip(&mut values) {
+            if deleted.contains(&key) {
+                *value = None;
+            }
+        }
+        while values.pop_if(|value| value.is_none()).is_some() {}
+        let key = record::record_key(space, first);
+        let record = if values.is_empty() {
+            None
+        } else {
+            Some(record::encode_block(&key, &values)?)
+        };
+        self.old_records.insert(key, record);
+        Ok(())
+    }
+
+    /// Whether a concurrent reader could miss values that the batch does not change.
+    pub(super) fn moves_values(&self) -> bool {
+        self.moves_values
+    }
+
+    /// Puts the new values into records.
+    pub(super) fn into_changes(self) -> io::Result<RecordChanges> {
+        let new_records = encode_values(self.new_values)?;
+        if self.only_appends {
+            return Ok(RecordChanges::Append(new_records));
+        }
+        let mut records = self.old_records;
+        records.extend(
+            new_records
+                .into_iter()
+                .map(|(key, record)| (key, Some(record))),
+        );
+        Ok(RecordChanges::Update(records))
+    }
+}
+
+/// Values of consecutive keys share a block until it is full. A value that is too large for a
+/// record is split into chunks.
+fn encode_values(values: BTreeMap<(Space, u64), Bytes>) -> io::Result<BTreeMap<Vec<u8>, Vec<u8>>> {
+    let mut records = BTreeMap::new();
+    let mut values = values.into_iter().peekable();
+    while let Some(((space, first), value)) = values.next() {
+        let mut size = value.len() + BLOCK_OVERHEAD;
+        let mut block = vec![Some(value)];
+        while let Some((_, next)) = values.next_if(|(at, next)| {
+            *at == (space, first + block.len() as u64)
+                && size + next.len() + BLOCK_OVERHEAD <= MAX_RECORD
+        }) {
+            size += next.len() + BLOCK_OVERHEAD;
+            block.push(Some(next));
+        }
+        let key = record::record_key(space, first);
+        let record = match &block[..] {
+            [Some(value)] if value.len() <= MAX_RECORD => record::encode_value(&key, value),
+            [Some(value)] => {
+                let chunks = add_chunks(&mut records, space, first, value);
+                record::encode_chunks(&key, &chunks)
+            }
+            _ => record::encode_block(&key, &block)?,
+        };
+        records.insert(key, record);
+    }
+    Ok(records)
+}
+
+fn add_chunks(
+    records: &mut BTreeMap<Vec<u8>, Vec<u8>>,
+    space: Space,
+    key: u64,
+    value: &Bytes,
+) -> Chunks {
+    let mut count = 0;
+    for chunk in value.chunks(MAX_RECORD) {
+        let chunk_key = record::chunk_key(space, key, count);
+        let record = record::encode_value(&chunk_key, chunk);
+        records.insert(chunk_key, record);
+        count += 1;
+    }
+    Chunks::of(count, value)
+}

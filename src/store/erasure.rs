@@ -1,0 +1,124 @@
+//! Deletes erased messages from the disk and from the index.
+//!
+//! The state records which messages are erased, so readers do not see them in the meantime. There
+//! may be millions, so they are deleted in small steps with pauses. Every start checks all of them
+//! again, because log replay may have written some back.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use hearth_base::worker::{self, Next, RunResult, Task};
+use hearth_state::messages::Erased;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::engine::{LedgerReader, Op, Space};
+use super::expired_ranges::GivenUpMessages;
+use super::index::ArchiveIndex;
+use super::index_keys;
+use super::tables::Ledgers;
+use super::writer::Writer;
+
+/// How many messages are deleted in one step.
+const STEP: usize = 256;
+
+/// The pause after a step, as a multiple of the time that the step took.
+const PAUSE_FACTOR: u32 = 2;
+const MAX_PAUSE: Duration = Duration::from_millis(100);
+
+/// The background task that deletes erased messages.
+pub struct Eraser {
+    ledgers: Ledgers,
+    index: ArchiveIndex,
+    writer: Writer,
+    messages: watch::Receiver<GivenUpMessages>,
+    done: GivenUpMessages,
+}
+
+impl Eraser {
+    pub fn new(
+        ledgers: Ledgers,
+        index: ArchiveIndex,
+        writer: Writer,
+        messages: watch::Receiver<GivenUpMessages>,
+    ) -> Self {
+        Self {
+            ledgers,
+            index,
+            writer,
+            messages,
+            done: GivenUpMessages::default(),
+        }
+    }
+}
+
+impl Task for Eraser {
+    async fn run(&mut self) -> RunResult {
+        let latest = self.messages.borrow_and_update().clone();
+        let new = match latest.imports == self.done.imports {
+            true => latest.erased.since(&self.done.erased),
+            false => latest.erased.clone(),
+        };
+        delete_all(&self.ledgers, &self.index, &self.writer, &new).await?;
+        self.done = latest;
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.messages).await;
+    }
+}
+
+async fn delete_all(
+    ledgers: &Ledgers,
+    index: &ArchiveIndex,
+    writer: &Writer,
+    erased: &Erased,
+) -> io::Result<()> {
+    let mut last = 0;
+    loop {
+        let step: Vec<u64> = erased.from(last + 1).take(STEP).collect();
+        let Some(newest) = step.last() else {
+            return Ok(());
+        };
+        last = *newest;
+        ledgers.unkept().await;
+        let since = Instant::now();
+        let reader = ledgers.clone();
+        let found = tokio::task::spawn_blocking(move || find(&reader, step)).await;
+        let found = found.map_err(io::Error::other)??;
+        let delete = |(key, _): &(u64, Bytes)| Op::Delete {
+            space: Space::Archive,
+            key: *key,
+        };
+        if !found.is_empty() {
+            let deletions = found.iter().map(delete).collect();
+            writer.write_lazily(deletions).await?;
+            let index = index.clone();
+            let forget = move || forget(&index, found);
+            let forgotten = tokio::task::spawn_blocking(forget).await;
+            forgotten.map_err(io::Error::other)??;
+        }
+        sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+    }
+}
+
+/// Those of the messages that are still on disk.
+fn find(ledgers: &Ledgers, messages: Vec<u64>) -> io::Result<Vec<(u64, Bytes)>> {
+    let get = |id| Ok(ledgers.get(Space::Archive, id)?.map(|stored| (id, stored)));
+    messages
+        .into_iter()
+        .filter_map(|id| get(id).transpose())
+        .collect()
+}
+
+/// Removes the messages' index entries, which contain hashes of senders and recipients.
+fn forget(index: &ArchiveIndex, messages: Vec<(u64, Bytes)>) -> io::Result<()> {
+    let mut entries = Vec::new();
+    for (id, stored) in messages {
+        let (_, marks) = index_keys::split(stored)?;
+        entries.extend(marks.into_iter().map(|mark| (mark, id)));
+    }
+    index.forget(&entries)
+}

@@ -1,0 +1,80 @@
+//! Deletes old messages, audit entries and changes that the state no longer refers to.
+//!
+//! Until they are deleted they only take disk space.
+
+use std::future::pending;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::worker::{Next, RunResult, Task};
+use tokio::sync::watch;
+
+use super::deletion::Deletion;
+use super::engine::{Order, Space};
+use super::tables::Ledgers;
+use super::writer::Writer;
+
+/// The background task that deletes the records before a keyspace's retained key range.
+pub struct Expiry {
+    ledgers: Ledgers,
+    deletion: Deletion,
+    kept: watch::Receiver<Range<u64>>,
+    /// The first retained key at the last run.
+    first: u64,
+}
+
+impl Expiry {
+    pub fn new(
+        ledgers: Ledgers,
+        space: Space,
+        kept: watch::Receiver<Range<u64>>,
+        writer: Writer,
+    ) -> Self {
+        let deletion = Deletion {
+            reader: Arc::new(ledgers.clone()),
+            writer,
+            space,
+        };
+        Self {
+            ledgers,
+            deletion,
+            kept,
+            first: 0,
+        }
+    }
+}
+
+impl Task for Expiry {
+    async fn run(&mut self) -> RunResult {
+        self.first = self.kept.borrow_and_update().start;
+        self.ledgers.unkept().await;
+        Ok(match delete_some(&self.deletion, self.first).await? {
+            true => Next::After(Duration::ZERO), // the step has already paused
+            false => Next::Idle,
+        })
+    }
+
+    async fn woken(&mut self) {
+        let first = self.first;
+        let is_closed = self.kept.wait_for(|kept| kept.start > first).await.is_err();
+        if is_closed {
+            pending::<()>().await;
+        }
+    }
+}
+
+/// Deletes some records before `first`. Returns whether there were any.
+async fn delete_some(deletion: &Deletion, first: u64) -> io::Result<bool> {
+    let (reader, space) = (Arc::clone(&deletion.reader), deletion.space);
+    let oldest = move || reader.range(space, 0..first, Order::Ascending, 1);
+    let oldest = tokio::task::spawn_blocking(oldest)
+        .await
+        .map_err(io::Error::other)??;
+    let Some((oldest, _)) = oldest.first() else {
+        return Ok(false);
+    };
+    deletion.step(*oldest..first).await?;
+    Ok(true)
+}

@@ -1,0 +1,140 @@
+//! Keeps the archive index up to date, and rebuilds it when it is lost.
+//!
+//! Messages are indexed in batches, because a batch costs little more than one message.
+
+use std::io;
+use std::ops::Range;
+
+use hearth_base::worker::{self, Next, RunResult, Task};
+use tokio::sync::watch;
+
+use super::ArchiveIndex;
+use super::store::Position;
+use crate::engine::{LedgerReader, Order, Space};
+use crate::index_keys;
+use crate::writer::Writer;
+
+/// How many unindexed messages accumulate before they are indexed.
+pub(super) const GROUP: u64 = 256;
+
+/// The maximum number of messages indexed in one step.
+const STEP: usize = 1024;
+
+/// The background task that updates the index.
+pub struct Indexer {
+    index: ArchiveIndex,
+    writer: Writer,
+    archived: watch::Receiver<Range<u64>>,
+    durable: u64,
+}
+
+impl Indexer {
+    pub fn new(index: ArchiveIndex, writer: Writer) -> Self {
+        Self {
+            archived: index.archived(),
+            index,
+            writer,
+            durable: 0,
+        }
+    }
+}
+
+impl Task for Indexer {
+    async fn run(&mut self) -> RunResult {
+        let wanted = self.archived.borrow_and_update().clone();
+        let step = self.index.extend(&self.writer, wanted, &mut self.durable);
+        Ok(match step.await? {
+            true => Next::Continue,
+            false => Next::Idle,
+        })
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.archived).await;
+    }
+}
+
+impl ArchiveIndex {
+    /// Indexes the next messages, if there are enough. Returns whether there may be more. All
+    /// messages before `durable` are known to be synced.
+    async fn extend(
+        &self,
+        writer: &Writer,
+        archived: Range<u64>,
+        durable: &mut u64,
+    ) -> io::Result<bool> {
+        let next = self.indexed().next.max(archived.start);
+        if archived.end.saturating_sub(next) < GROUP {
+            return Ok(false);
+        }
+        if *durable < archived.end {
+            // A crash must not lose messages that are in the index.
+            writer.barrier().await?;
+            *durable = archived.end;
+        }
+        let index = self.clone();
+        let step = tokio::task::spawn_blocking(move || index.extend_once(&archived));
+        step.await.map_err(io::Error::other)?
+    }
+
+    fn extend_once(&self, archived: &Range<u64>) -> io::Result<bool> {
+        let before = self.indexed();
+        let position = self.with_store(|store| {
+            store.forget_before(archived.start);
+            store.position()
+        })?;
+        if position.next > archived.end {
+            return Ok(false); // after a restart, the state catches up first
+        }
+        if before.next == 0 && !self.belongs_to_archive(position, archived)? {
+            tracing::warn!("the index belongs to another archive and is being rebuilt");
+            self.make_again()?;
+            return Ok(true);
+        }
+        let position = self.add_messages(position, archived)?;
+        self.inner.indexed.send_if_modified(|indexed| {
+            let is_valid = indexed.doubts == before.doubts;
+            if is_valid {
+                indexed.next = position.next;
+            }
+            is_valid
+        });
+        Ok(position.next < archived.end)
+    }
+
+    /// Adds the next messages to the store and returns its new position.
+    fn add_messages(&self, position: Position, archived: &Range<u64>) -> io::Result<Position> {
+        let ids = position.next.max(archived.start)..archived.end;
+        let ledgers = &self.inner.ledgers;
+        let messages = ledgers.range(Space::Archive, ids, Order::Ascending, STEP)?;
+        let position = match messages.last() {
+            Some((last, stored)) => Position {
+                next: last + 1,
+                checksum: crc32fast::hash(stored),
+            },
+            // All remaining messages are erased.
+            None => Position {
+                next: archived.end,
+                ..position
+            },
+        };
+        let mut entries = Vec::new();
+        for (id, stored) in messages {
+            let (_, marks) = index_keys::split(stored)?;
+            entries.extend(marks.into_iter().map(|mark| (mark, id)));
+        }
+        // Sorted keys follow the same search path, which is still in the CPU cache.
+        entries.sort_unstable();
+        self.with_store(|store| store.add(&entries, position))?;
+        Ok(position)
+    }
+
+    /// Whether the newest indexed message matches the archive's.
+    fn belongs_to_archive(&self, position: Position, archived: &Range<u64>) -> io::Result<bool> {
+        if position.next <= archived.start {
+            return Ok(true); // that message is purged, or there was none
+        }
+        let newest = self.inner.ledgers.get(Space::Archive, position.next - 1)?;
+        Ok(newest.is_some_and(|stored| crc32fast::hash(&stored) == position.checksum))
+    }
+}

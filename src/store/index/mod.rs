@@ -1,0 +1,264 @@
+//! The archive (MAM) index: maps index keys to the messages that have them.
+//!
+//! It is built from the archive off the write path, so it may lag a little; readers scan the
+//! unindexed tail themselves. It is never synced: if a crash or a disk fault loses its end or all
+//! of it, it is rebuilt.
+//!
+//! ```text
+//! Tables (messages by number) ── indexer, in batches ──▶ IndexStore (numbers by index key)
+//!            └── the newest ──▶ find ◀── all others ────────────┘
+//! ```
+
+mod indexer;
+mod store;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, PoisonError, RwLock, RwLockWriteGuard};
+use std::time::Duration;
+
+use bytes::Bytes;
+use hearth_state::Mark;
+use tokio::sync::watch;
+
+pub use self::indexer::Indexer;
+use self::store::IndexStore;
+use super::engine::{LedgerReader, Order, Space};
+use super::index_keys;
+use super::tables::Ledgers;
+
+/// The maximum number of unindexed messages that a reader scans. The index rarely lags further.
+const UNINDEXED_MAX: u64 = 8192;
+
+/// How long a reader waits for an index that lags further.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Finds archived messages by index key.
+pub trait FindByMark: Send + Sync {
+    /// The first `limit` messages in `ids` that have this index key, in the given order. Blocks on
+    /// the disk.
+    ///
+    /// # Errors
+    /// The disk failed, or the index is not ready.
+    fn find(&self, mark: Mark, ids: Range<u64>, order: Order, limit: usize)
+    -> io::Result<Vec<u64>>;
+
+    /// A stored message with all its index keys.
+    ///
+    /// # Errors
+    /// The disk failed, or the message is corrupt.
+    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>>;
+}
+
+/// A handle to the archive index. Clones share it.
+#[derive(Clone)]
+pub struct ArchiveIndex {
+    inner: Arc<Inner>,
+}
+
+struct Inner {
+    ledgers: Ledgers,
+    dir: PathBuf,
+    store: RwLock<Slot>,
+    /// The messages that the state refers to.
+    archived: watch::Sender<Range<u64>>,
+    indexed: watch::Sender<Indexed>,
+}
+
+/// How far readers can use the store.
+#[derive(Clone, Copy, Debug, Default)]
+struct Indexed {
+    /// The first message that is not in the store, or 0 if the store may be stale.
+    next: u64,
+    /// Incremented on each invalidation, when the archive's history may have changed.
+    doubts: u64,
+}
+
+enum Slot {
+    /// Opened lazily. Most servers without chat never open it.
+    NotOpen,
+    Open(IndexStore),
+    Closed,
+}
+
+impl ArchiveIndex {
+    /// An index in `dir`.
+    pub fn new(dir: &Path, ledgers: Ledgers) -> Self {
+        let inner = Inner {
+            ledgers,
+            dir: dir.to_owned(),
+            store: RwLock::new(Slot::NotOpen),
+            archived: watch::Sender::new(0..0),
+            indexed: watch::Sender::default(),
+        };
+        Self {
+            inner: Arc::new(inner),
+        }
+    }
+
+    /// Records which messages the state refers to.
+    pub fn set_archived(&self, archived: Range<u64>) {
+        self.inner.archived.send_if_modified(|known| {
+            let is_new = *known != archived;
+            *known = archived;
+            is_new
+        });
+    }
+
+    /// Call before the archive's history may change. The index is checked against the archive
+    /// before it is used again.
+    pub fn distrust(&self) {
+        self.inner.indexed.send_modify(|indexed| {
+            indexed.next = 0;
+            indexed.doubts += 1;
+        });
+    }
+
+    fn indexed(&self) -> Indexed {
+        *self.inner.indexed.borrow()
+    }
+
+    /// Watches the range of messages that the state refers to.
+    pub fn archived(&self) -> watch::Receiver<Range<u64>> {
+        self.inner.archived.subscribe()
+    }
+
+    /// Removes erased messages. Blocks on the disk.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn forget(&self, entries: &[(Mark, u64)]) -> io::Result<()> {
+        self.with_store(|store| store.remove(entries))
+    }
+
+    /// Waits until the index is ready for readers. `false` on timeout, which means that it is being
+    /// rebuilt.
+    pub async fn is_ready(&self) -> bool {
+        let archived = self.inner.archived.borrow().clone();
+        let mut indexed = self.inner.indexed.subscribe();
+        let near = indexed.wait_for(|indexed| {
+            let next = indexed.next.max(archived.start);
+            archived.end.saturating_sub(next) <= UNINDEXED_MAX
+        });
+        tokio::time::timeout(PATIENCE, near).await.is_ok()
+    }
+
+    /// Finds messages by scanning the archive instead of using the store.
+    fn look_through(
+        &self,
+        mark: Mark,
+        ids: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<u64>> {
+        if ids.is_empty() || limit == 0 {
+            return Ok(Vec::new());
+        }
+        if ids.end - ids.start > UNINDEXED_MAX {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
+        let ledgers = &self.inner.ledgers;
+        let mut found = Vec::new();
+        for (id, stored) in ledgers.range(Space::Archive, ids, order, usize::MAX)? {
+            if found.len() < limit && index_keys::split(stored)?.1.contains(&mark) {
+                found.push(id);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Runs `work` on the store, opening it if needed. A corrupt store is deleted and rebuilt.
+    fn with_store<T>(&self, work: impl Fn(&IndexStore) -> io::Result<T>) -> io::Result<T> {
+        let slot = self.inner.store.read();
+        let slot = slot.unwrap_or_else(PoisonError::into_inner);
+        let done = match &*slot {
+            Slot::Open(store) => work(store),
+            Slot::Closed => return Err(io::ErrorKind::NotConnected.into()),
+            Slot::NotOpen => {
+                drop(slot);
+                self.open()?;
+                return self.with_store(work);
+            }
+        };
+        drop(slot);
+        match &done {
+            Ok(_) => {}
+            Err(error) if store::will_pass(error) => self.open_again(),
+            Err(_) => self.make_again()?,
+        }
+        done
+    }
+
+    fn slot(&self) -> RwLockWriteGuard<'_, Slot> {
+        let slot = self.inner.store.write();
+        slot.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn open(&self) -> io::Result<()> {
+        let mut slot = self.slot();
+        if matches!(*slot, Slot::NotOpen) {
+            *slot = Slot::Open(IndexStore::open(&self.inner.dir)?);
+        }
+        Ok(())
+    }
+
+    /// Closes the store so that its next use reopens it: fjall accepts no writes after a failed
+    /// one.
+    fn open_again(&self) {
+        let mut slot = self.slot();
+        if matches!(*slot, Slot::Open(_)) {
+            *slot = Slot::NotOpen;
+            self.distrust();
+        }
+    }
+
+    /// Deletes the store. The indexer then starts from the first message.
+    fn make_again(&self) -> io::Result<()> {
+        let mut slot = self.slot();
+        if matches!(*slot, Slot::Open(_)) {
+            *slot = Slot::NotOpen;
+            self.distrust();
+            IndexStore::delete(&self.inner.dir)?;
+        }
+        Ok(())
+    }
+
+    /// Releases the files. Blocks until nobody uses them.
+    pub fn close(&self) {
+        *self.slot() = Slot::Closed;
+    }
+}
+
+impl FindByMark for ArchiveIndex {
+    fn read(&self, id: u64) -> io::Result<Option<(Bytes, Vec<Mark>)>> {
+        let stored = self.inner.ledgers.get(Space::Archive, id)?;
+        stored.map(index_keys::split).transpose()
+    }
+
+    fn find(
+        &self,
+        mark: Mark,
+        ids: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<u64>> {
+        let border = self.indexed().next.clamp(ids.start, ids.end.max(ids.start));
+        let (old, new) = (ids.start..border, border..ids.end);
+        let newest_first = order == Order::Descending;
+        let mut found = Vec::new();
+        for is_new in [newest_first, !newest_first] {
+            let left = limit - found.len();
+            found.extend(if is_new {
+                self.look_through(mark, new.clone(), order, left)?
+            } else if old.is_empty() {
+                Vec::new()
+            } else {
+                self.with_store(|store| store.find(mark, old.clone(), order, left))?
+            });
+        }
+        Ok(found)
+    }
+}

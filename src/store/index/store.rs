@@ -1,0 +1,269 @@
+//! The on-disk index: for each index key, the numbers of the messages that have it.
+//!
+//! Index keys arrive in random order, for which sled would need many times the memory. They are
+//! therefore kept in a separate LSM tree, fjall.
+
+use std::error::Error;
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use fjall::compaction::filter::{
+    CompactionFilter, CompactionFilterResult, Context, Factory, ItemAccessor, Verdict,
+};
+use fjall::config::FilterPolicy;
+use fjall::{Database, Keyspace, KeyspaceCreateOptions};
+use hearth_state::Mark;
+use rustix::io::Errno;
+
+use crate::engine::{Order, damaged};
+
+const STORE: &str = "marks";
+
+/// The block cache size, in bytes.
+const CACHE: u64 = 16 << 20;
+/// The memtable size, in bytes. There can be five memtables. With smaller ones, fjall spends most
+/// of its time on compaction.
+const BUFFER: u64 = 16 << 20;
+/// The minimum that fjall accepts, in bytes.
+const JOURNALS: u64 = 64 << 20;
+const OPEN_FILES: usize = 100;
+/// One thread compacts while the other flushes memtables. With a single thread, memtables would
+/// grow for as long as a compaction runs.
+const WORKERS: usize = 2;
+
+/// The store is deleted after this many unfinished attempts to open it, because fjall may panic on
+/// a corrupt one.
+const ATTEMPTS: u64 = 3;
+
+/// The key of the [`Position`]. All other keys are an index key followed by a message number.
+const POSITION: [u8; 1] = [0xFF];
+const MARK: usize = size_of::<Mark>();
+
+/// How far the archive is indexed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Position {
+    /// The number of the first message that is not in the index.
+    pub next: u64,
+    /// The checksum of the message before it. It differs if the archive has a different history.
+    pub checksum: u32,
+}
+
+/// The fjall database that holds the index.
+pub struct IndexStore {
+    db: Database,
+    marks: Keyspace,
+    first: Arc<AtomicU64>,
+}
+
+impl IndexStore {
+    /// Opens the index in `dir`, replacing a corrupt one with an empty one. Blocks.
+    ///
+    /// # Errors
+    /// The disk failed or is full, too many files are open, or the index is open already.
+    pub fn open(dir: &Path) -> io::Result<Self> {
+        Self::open_with(dir, open_store)
+    }
+
+    pub(super) fn open_with(
+        dir: &Path,
+        open_store: impl Fn(&Path) -> io::Result<Self>,
+    ) -> io::Result<Self> {
+        let attempts = dir.join("attempts");
+        fs::create_dir_all(dir)?;
+        let mut file = OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(&attempts)?;
+        file.write_all(b".")?;
+        if file.metadata()?.len() > ATTEMPTS {
+            Self::delete(dir)?;
+        }
+        let opened = match open_store(dir) {
+            Err(error) if !will_pass(&error) => {
+                tracing::warn!(%error, "the archive index is damaged and is being rebuilt");
+                Self::delete(dir)?;
+                open_store(dir)
+            }
+            opened => opened,
+        };
+        fs::remove_file(&attempts)?;
+        opened
+    }
+
+    /// Deletes the index in `dir`, which must not be open.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn delete(dir: &Path) -> io::Result<()> {
+        match fs::remove_dir_all(dir.join(STORE)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => Ok(()),
+        }
+    }
+
+    /// How far the archive is indexed.
+    ///
+    /// # Errors
+    /// The disk failed, or the index is corrupt.
+    pub fn position(&self) -> io::Result<Position> {
+        let Some(stored) = self.marks.get(POSITION).map_err(failed)? else {
+            return Ok(Position::default());
+        };
+        let wrong = || damaged("the position of the index");
+        let (next, checksum) = stored.split_first_chunk().ok_or_else(wrong)?;
+        Ok(Position {
+            next: u64::from_be_bytes(*next),
+            checksum: u32::from_be_bytes(checksum.try_into().map_err(|_| wrong())?),
+        })
+    }
+
+    /// Adds entries and stores the new position in the same batch.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn add(&self, entries: &[(Mark, u64)], position: Position) -> io::Result<()> {
+        let mut batch = self.db.batch();
+        for (mark, id) in entries {
+            batch.insert(&self.marks, key(*mark, *id), []);
+        }
+        let mut value = position.next.to_be_bytes().to_vec();
+        value.extend(position.checksum.to_be_bytes());
+        batch.insert(&self.marks, POSITION, value);
+        batch.commit().map_err(failed)
+    }
+
+    /// Removes messages.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn remove(&self, entries: &[(Mark, u64)]) -> io::Result<()> {
+        let mut batch = self.db.batch();
+        for (mark, id) in entries {
+            batch.remove(&self.marks, key(*mark, *id));
+        }
+        batch.commit().map_err(failed)
+    }
+
+    /// The first `limit` messages in `ids` that have this index key, in the given order.
+    ///
+    /// # Errors
+    /// The disk failed, or the index is corrupt.
+    pub fn find(
+        &self,
+        mark: Mark,
+        ids: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<u64>> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let found = self.marks.range(key(mark, ids.start)..key(mark, ids.end));
+        let id = |found: fjall::Guard| id_of(&found.key().map_err(failed)?);
+        match order {
+            Order::Ascending => found.take(limit).map(id).collect(),
+            Order::Descending => found.rev().take(limit).map(id).collect(),
+        }
+    }
+
+    /// Lets compaction drop the entries of all messages before `first`.
+    pub fn forget_before(&self, first: u64) {
+        self.first.store(first, Ordering::Relaxed);
+    }
+}
+
+fn open_store(dir: &Path) -> io::Result<IndexStore> {
+    let first = Arc::new(AtomicU64::new(0));
+    let purge = Arc::new(Purge(Arc::clone(&first)));
+    let db = Database::builder(dir.join(STORE))
+        .cache_size(CACHE)
+        .max_journaling_size(JOURNALS)
+        .max_cached_files(Some(OPEN_FILES))
+        .worker_threads(WORKERS)
+        .with_compaction_filter_factories(Arc::new(move |_| Some(Arc::clone(&purge) as _)))
+        .open()
+        .map_err(failed)?;
+    // Bloom filters only help point lookups.
+    let options = || {
+        KeyspaceCreateOptions::default()
+            .max_memtable_size(BUFFER)
+            .filter_policy(FilterPolicy::disabled())
+    };
+    let marks = db.keyspace("marks", options).map_err(failed)?;
+    Ok(IndexStore { db, marks, first })
+}
+
+fn key(mark: Mark, id: u64) -> [u8; MARK + 8] {
+    let mut key = [0; MARK + 8];
+    key[..MARK].copy_from_slice(&mark.0);
+    key[MARK..].copy_from_slice(&id.to_be_bytes());
+    key
+}
+
+fn id_of(key: &[u8]) -> io::Result<u64> {
+    let id = key.get(MARK..).and_then(|id| id.try_into().ok());
+    id.map(u64::from_be_bytes)
+        .ok_or_else(|| damaged("a key of the index"))
+}
+
+fn failed(error: fjall::Error) -> io::Error {
+    match error {
+        fjall::Error::Io(error) => error,
+        fjall::Error::Locked => io::ErrorKind::ResourceBusy.into(),
+        fjall::Error::Poisoned => {
+            io::Error::new(io::ErrorKind::Interrupted, "an earlier write has failed")
+        }
+        other => {
+            let below = other.source().and_then(Error::source);
+            let system = below.and_then(|error| error.downcast_ref::<io::Error>());
+            let system = system.and_then(io::Error::raw_os_error);
+            system.map_or_else(|| damaged(other), io::Error::from_raw_os_error)
+        }
+    }
+}
+
+/// Whether an error is caused by the machine's state, such as a full disk. The index is then intact
+/// and is reopened later.
+pub(super) fn will_pass(error: &io::Error) -> bool {
+    let too_many_files = [Errno::MFILE, Errno::NFILE].map(Errno::raw_os_error);
+    let is_passing = matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull
+            | io::ErrorKind::QuotaExceeded
+            | io::ErrorKind::ReadOnlyFilesystem
+            | io::ErrorKind::PermissionDenied
+            | io::ErrorKind::OutOfMemory
+            | io::ErrorKind::ResourceBusy
+            | io::ErrorKind::Interrupted
+    );
+    let code = error.raw_os_error();
+    is_passing || code.is_some_and(|code| too_many_files.contains(&code))
+}
+
+/// A compaction filter that drops the entries of purged messages.
+struct Purge(Arc<AtomicU64>);
+
+struct PurgeBefore(u64);
+
+impl Factory for Purge {
+    fn name(&self) -> &str {
+        "purge"
+    }
+
+    fn make_filter(&self, _: &Context) -> Box<dyn CompactionFilter> {
+        Box::new(PurgeBefore(self.0.load(Ordering::Relaxed)))
+    }
+}
+
+impl CompactionFilter for PurgeBefore {
+    fn filter_item(&mut self, item: ItemAccessor<'_>, _: &Context) -> CompactionFilterResult {
+        Ok(match id_of(item.key()) {
+            Ok(id) if id < self.0 => Verdict::Destroy,
+            _ => Verdict::Keep,
+        })
+    }
+}

@@ -1,0 +1,188 @@
+//! Garbage collection of PubSub payloads that no item refers to any more.
+//!
+//! Items are constantly replaced and removed, so unused payloads are scattered among the live ones.
+//! After each snapshot, the sweeper checks all payloads added since the previous one, and a slice
+//! of the older ones. Until then they only take disk space.
+//!
+//! Liveness is decided by the snapshot, not by the current state: after a crash the node restarts
+//! from the snapshot, whose items must still find their payloads.
+
+use std::io;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use hearth_base::worker::{self, Next, RunResult, Task};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::engine::{LedgerReader, Op, Order, Space};
+use super::tables::Ledgers;
+use super::writer::Writer;
+
+/// How many payloads are read in one step. Each may be several hundred kilobytes.
+const STEP: usize = 16;
+/// Every older payload is checked once in this many snapshots.
+const ROUNDS: usize = 16;
+/// The minimum number of older payloads checked per snapshot.
+const PART_MIN: usize = 4096;
+
+/// The pause after a step, as a multiple of the time that the step took.
+const PAUSE_FACTOR: u32 = 2;
+const MAX_PAUSE: Duration = Duration::from_millis(100);
+
+/// The payloads that a snapshot refers to.
+#[derive(Clone, Debug, Default)]
+pub struct UsedPayloads {
+    /// Sorted.
+    pub numbers: Vec<u64>,
+    /// The number after the newest one, whether it is in use or not.
+    pub end: u64,
+}
+
+/// The background task that deletes payloads that the newest snapshot does not refer to.
+pub struct PayloadSweeper {
+    sweeper: Sweeper,
+    snapshots: watch::Receiver<UsedPayloads>,
+    /// Whether there has been a snapshot since the last sweep.
+    is_due: bool,
+}
+
+impl PayloadSweeper {
+    /// `initial_end` is the end of the table at startup.
+    pub fn new(
+        ledgers: Ledgers,
+        writer: Writer,
+        snapshots: watch::Receiver<UsedPayloads>,
+        known: u64,
+    ) -> Self {
+        let sweeper = Sweeper {
+            ledgers,
+            writer,
+            next_old: 0,
+            first_new: known,
+        };
+        Self {
+            sweeper,
+            snapshots,
+            is_due: false,
+        }
+    }
+}
+
+impl Task for PayloadSweeper {
+    async fn run(&mut self) -> RunResult {
+        if !self.is_due {
+            return Ok(Next::Skipped);
+        }
+        let used = self.snapshots.borrow_and_update().clone();
+        self.sweeper.follow(&used).await?;
+        self.is_due = false;
+        Ok(Next::Idle)
+    }
+
+    async fn woken(&mut self) {
+        worker::changed(&mut self.snapshots).await;
+        self.is_due = true;
+    }
+}
+
+struct Sweeper {
+    ledgers: Ledgers,
+    writer: Writer,
+    /// Where the next slice of older payloads begins.
+    next_old: u64,
+    /// The first payload added since the last snapshot.
+    first_new: u64,
+}
+
+impl Sweeper {
+    async fn follow(&mut self, used: &UsedPayloads) -> io::Result<()> {
+        let part = PART_MIN.max(used.numbers.len() / ROUNDS);
+        let old = self.next_old..self.first_new.min(used.end);
+        let next = self.sweep(&used.numbers, old, part).await?;
+        self.next_old = next.unwrap_or_default();
+        let new = self.first_new..used.end;
+        self.sweep(&used.numbers, new, usize::MAX).await?;
+        self.first_new = used.end;
+        Ok(())
+    }
+
+    /// Checks about `limit` payloads. Returns the number of the next one, if there may be more.
+    async fn sweep(
+        &self,
+        used: &[u64],
+        mut keys: Range<u64>,
+        most: usize,
+    ) -> io::Result<Option<u64>> {
+        let mut seen = 0;
+        while seen < most {
+            let since = Instant::now();
+            let found = self.read(keys.clone()).await?;
+            let Some(last) = found.last() else {
+                return Ok(None);
+            };
+            keys.start = last + 1;
+            seen += found.len();
+            let is_unused = |number: &u64| used.binary_search(number).is_err();
+            let unused = found.into_iter().filter(is_unused).map(|key| Op::Delete {
+                space: Space::Payloads,
+                key,
+            });
+            let unused: Vec<Op> = unused.collect();
+            if !unused.is_empty() {
+                self.ledgers.unkept().await;
+                self.writer.write_lazily(unused).await?;
+            }
+            sleep((since.elapsed() * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        }
+        Ok(Some(keys.start))
+    }
+
+    async fn read(&self, keys: Range<u64>) -> io::Result<Vec<u64>> {
+        let ledgers = self.ledgers.clone();
+        let read = move || ledgers.range(Space::Payloads, keys, Order::Ascending, STEP);
+        let read = tokio::task::spawn_blocking(read).await;
+        let found = read.map_err(io::Error::other)??;
+        Ok(found.into_iter().map(|(number, _)| number).collect())
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use crate::engine::{LogEngine, MemoryDisk};
+
+    fn used(numbers: impl IntoIterator<Item = u64>, end: u64) -> UsedPayloads {
+        let numbers = numbers.into_iter().collect();
+        UsedPayloads { numbers, end }
+    }
+
+    #[tokio::test]
+    async fn only_what_a_snapshot_refers_to_is_left_of_what_it_covers() {
+        let engine = MemoryDisk::new().open().unwrap();
+        let ledgers = Ledgers::new(engine.reader());
+        let writer = Writer::start(engine).unwrap();
+        let put = |key| Op::Put {
+            space: Space::Payloads,
+            key,
+            value: "payload".into(),
+        };
+        writer.write((1..=100).map(put).collect()).await.unwrap();
+        let mut sweeper = Sweeper {
+            ledgers: ledgers.clone(),
+            writer,
+            next_old: 0,
+            first_new: 41,
+        };
+        let left = || {
+            let all = ledgers.range(Space::Payloads, 0..u64::MAX, Order::Ascending, 100);
+            let all = all.unwrap().into_iter().map(|(number, _)| number);
+            all.collect::<Vec<u64>>()
+        };
+        sweeper.follow(&used([3, 50, 80], 91)).await.unwrap();
+        assert_eq!(left(), [vec![3, 50, 80], (91..=100).collect()].concat());
+        sweeper.follow(&used([80, 95], 101)).await.unwrap();
+        assert_eq!(left(), [80, 95]);
+    }
+}

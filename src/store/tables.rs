@@ -1,0 +1,278 @@
+//! The on-disk tables, for data that the state refers to but does not hold in memory: audit
+//! entries, messages, PubSub payloads and the change feed.
+//!
+//! Applying an entry yields table writes, and the client may get its response before they reach the
+//! storage engine. Until then they are staged in memory, and reads overlay them on the engine.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use bytes::Bytes;
+use hearth_state::{Ledger, LedgerPut};
+use tokio::sync::watch;
+
+use super::engine::{LedgerReader, Op, Order, Space, first_in_order};
+use super::index_keys;
+use super::throttle::Throttle;
+use super::writer::{Job, Writer};
+
+/// How many bytes of a snapshot's tables are written at a time.
+const IMPORT_BATCH: usize = 256 * 1024;
+
+/// The pause after each batch, as a multiple of the time it took. Other nodes may share the disk.
+const PAUSE_FACTOR: u32 = 1;
+
+/// Reads and writes the tables. Clones share them.
+#[derive(Clone)]
+pub struct Ledgers {
+    engine: Arc<dyn LedgerReader>,
+    staged: Arc<RwLock<Staged>>,
+    /// The number of live [`Kept`] guards.
+    kept: Arc<watch::Sender<usize>>,
+}
+
+/// Blocks the deletion of table records while it lives, because an older state that refers to them
+/// is being read.
+pub struct Kept(Arc<watch::Sender<usize>>);
+
+impl Drop for Kept {
+    fn drop(&mut self) {
+        self.0.send_modify(|kept| *kept -= 1);
+    }
+}
+
+/// Writes that the engine may not have yet.
+#[derive(Default)]
+struct Staged {
+    /// The newest value of each key, with the number of the [`StagedWrites`] that it came from.
+    values: BTreeMap<(Space, u64), (u64, Bytes)>,
+    next_number: u64,
+}
+
+/// Writes that are already visible to readers and must be queued next.
+#[must_use]
+#[derive(Debug, Default)]
+pub struct StagedWrites {
+    number: u64,
+    keys: Vec<(Space, u64)>,
+    ops: Vec<Op>,
+}
+
+fn space_of(ledger: Ledger) -> Space {
+    match ledger {
+        Ledger::Audit => Space::Audit,
+        Ledger::Archive => Space::Archive,
+        Ledger::Payloads => Space::Payloads,
+        Ledger::Changes => Space::Changes,
+    }
+}
+
+impl Ledgers {
+    pub fn new(engine: Arc<dyn LedgerReader>) -> Self {
+        Self {
+            engine,
+            staged: Arc::default(),
+            kept: Arc::new(watch::channel(0).0),
+        }
+    }
+
+    /// Pauses deletions, which retains every record referred to by a state loaded after this call.
+    pub fn keep(&self) -> Kept {
+        self.kept.send_modify(|kept| *kept += 1);
+        Kept(Arc::clone(&self.kept))
+    }
+
+    /// Whether deletions are paused because an older state is being read.
+    pub fn are_kept(&self) -> bool {
+        *self.kept.borrow() > 0
+    }
+
+    /// Waits until records may be deleted. Choose the records before calling this.
+    pub async fn unkept(&self) {
+        let mut kept = self.kept.subscribe();
+        let _ = kept.wait_for(|kept| *kept == 0).await; // the sender lives as long as `self`
+    }
+
+    fn staged(&self) -> RwLockReadGuard<'_, Staged> {
+        self.staged.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn staged_mut(&self) -> RwLockWriteGuard<'_, Staged> {
+        self.staged.write().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Makes writes visible to readers. Queue them with [`Ledgers::queue`] in the same order.
+    pub fn stage(&self, puts: Vec<LedgerPut>) -> StagedWrites {
+        let mut staged = self.staged_mut();
+        let number = staged.next_number;
+        staged.next_number += 1;
+        let (mut keys, mut ops) = (Vec::new(), Vec::new());
+        for put in puts {
+            let (space, key) = (space_of(put.ledger), put.key);
+            let value = Bytes::from(match put.ledger {
+                Ledger::Audit | Ledger::Payloads | Ledger::Changes => put.value,
+                Ledger::Archive => index_keys::append(put.value, &put.marks),
+            });
+            staged.values.insert((space, key), (number, value.clone()));
+            keys.push((space, key));
+            ops.push(Op::Put { space, key, value });
+        }
+        StagedWrites { number, keys, ops }
+    }
+
+    /// Hands staged writes to the writer.
+    ///
+    /// # Errors
+    /// The writer has failed or is stopped.
+    pub async fn queue(&self, writer: &Writer, writes: StagedWrites) -> io::Result<()> {
+        let StagedWrites { number, keys, ops } = writes;
+        if ops.is_empty() {
+            return writer.check();
+        }
+        let ledgers = self.clone();
+        let written = Box::new(move || ledgers.unstage(number, &keys));
+        writer
+            .submit(Job {
+                ops,
+                durable: false,
+                written: Some(written),
+                done: None,
+            })
+            .await
+    }
+
+    /// Drops staged values that have reached the engine, unless they were staged again since.
+    fn unstage(&self, number: u64, keys: &[(Space, u64)]) {
+        let mut staged = self.staged_mut();
+        for key in keys {
+            if staged.values.get(key).is_some_and(|(at, _)| *at == number) {
+                staged.values.remove(key);
+            }
+        }
+    }
+
+    /// The key after the last one in a table, or 0.
+    ///
+    /// # Errors
+    /// The disk failed.
+    pub fn end(&self, ledger: Ledger) -> io::Result<u64> {
+        let newest = self.range(space_of(ledger), 0..u64::MAX, Order::Descending, 1)?;
+        Ok(newest.first().map_or(0, |(key, _)| key + 1))
+    }
+
+    /// Writes the table records of a snapshot that is about to be installed. They are durable when
+    /// this returns.
+    ///
+    /// # Errors
+    /// The writer has failed or is stopped, or the records are corrupt.
+    pub async fn import(
+        &self,
+        writer: &Writer,
+        records: impl Iterator<Item = io::Result<(Space, u64, Bytes)>> + Send + 'static,
+    ) -> io::Result<()> {
+        let runtime = tokio::runtime::Handle::current();
+        let writer = writer.clone();
+        let import = move || {
+            let mut ops = Vec::new();
+            let mut size = 0;
+            let mut throttle = Throttle::new(PAUSE_FACTOR);
+            for record in records {
+                let (space, key, value) = record?;
+                size += value.len();
+                ops.push(Op::Put { space, key, value });
+                if size > IMPORT_BATCH {
+                    size = 0;
+                    runtime.block_on(writer.write(std::mem::take(&mut ops)))?;
+                    throttle.pause();
+                }
+            }
+            runtime.block_on(writer.write(ops))
+        };
+        tokio::task::spawn_blocking(import)
+            .await
+            .map_err(io::Error::other)?
+    }
+}
+
+impl LedgerReader for Ledgers {
+    fn get(&self, space: Space, key: u64) -> io::Result<Option<Bytes>> {
+        let staged = self.staged().values.get(&(space, key)).cloned();
+        match staged {
+            Some((_, value)) => Ok(Some(value)),
+            None => self.engine.get(space, key),
+        }
+    }
+
+    fn range(
+        &self,
+        space: Space,
+        keys: Range<u64>,
+        order: Order,
+        limit: usize,
+    ) -> io::Result<Vec<(u64, Bytes)>> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        // Read staged values first. A value reaches the engine before it is unstaged, so none is
+        // missed.
+        let staged: Vec<(u64, Bytes)> = self
+            .staged()
+            .values
+            .range((space, keys.start)..(space, keys.end))
+            .map(|((_, key), (_, value))| (*key, value.clone()))
+            .collect();
+        let stored = self.engine.range(space, keys, order, limit)?;
+        if staged.is_empty() {
+            return Ok(stored);
+        }
+        let mut all: BTreeMap<u64, Bytes> = stored.into_iter().collect();
+        all.extend(staged);
+        Ok(first_in_order(all.into_iter(), order, limit))
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use futures_util::FutureExt;
+
+    use super::*;
+    use crate::engine::{LogEngine, MemoryDisk};
+
+    #[test]
+    fn records_are_deleted_only_when_nobody_keeps_them() {
+        let ledgers = Ledgers::new(MemoryDisk::new().open().unwrap().reader());
+        let kept = [ledgers.keep(), ledgers.clone().keep()];
+        for one in kept {
+            assert!(ledgers.unkept().now_or_never().is_none());
+            drop(one);
+        }
+        assert!(ledgers.unkept().now_or_never().is_some());
+    }
+
+    #[test]
+    fn the_newest_staged_value_is_seen_until_it_is_written_itself() {
+        let engine = MemoryDisk::new().open().unwrap();
+        let ledgers = Ledgers::new(engine.reader());
+        let put = |value: &str| {
+            vec![LedgerPut {
+                ledger: Ledger::Audit,
+                key: 5,
+                value: value.into(),
+                marks: Vec::new(),
+            }]
+        };
+        let older = ledgers.stage(put("older"));
+        let newer = ledgers.stage(put("newer"));
+        ledgers.unstage(older.number, &[(Space::Audit, 5)]);
+        assert_eq!(ledgers.get(Space::Audit, 5).unwrap(), Some("newer".into()));
+        ledgers.unstage(newer.number, &[(Space::Audit, 5)]);
+        assert_eq!(
+            ledgers.get(Space::Audit, 5).unwrap(),
+            None,
+            "the engine has nothing in this test"
+        );
+    }
+}

@@ -1,0 +1,251 @@
+//! The writer's FIFO queue.
+//!
+//! Waking the writer thread costs more than queuing a job, and most jobs need not be durable. Such
+//! a job therefore does not wake the thread: it waits until a durable job arrives, a short linger
+//! time passes, or enough bytes accumulate.
+
+use std::collections::VecDeque;
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::OwnedSemaphorePermit;
+
+use super::Job;
+
+/// Maximum bytes in one batch, unless a single job is larger.
+const BATCH_BYTES: usize = 4 * 1024 * 1024;
+
+/// How long jobs wait for a durable one.
+const LINGER: Duration = Duration::from_millis(10);
+
+/// Lingering ends once this many bytes are queued.
+const LINGER_BYTES: usize = 256 * 1024;
+
+/// A job with its share of the queue's capacity.
+pub struct QueuedJob {
+    pub job: Job,
+    pub bytes: usize,
+    pub _permits: OwnedSemaphorePermit,
+}
+
+/// What the writer's thread is doing.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Thread {
+    /// It will check the queue before it waits.
+    #[default]
+    Running,
+    /// It waits for a durable job, up to [`LINGER`].
+    Lingering,
+    /// It waits for any job.
+    Idle,
+}
+
+#[derive(Default)]
+struct State {
+    jobs: VecDeque<QueuedJob>,
+    bytes: usize,
+    durable_jobs: usize,
+    closed: bool,
+    thread: Thread,
+}
+
+impl State {
+    fn is_due(&self) -> bool {
+        self.durable_jobs > 0 || self.bytes >= LINGER_BYTES || self.closed
+    }
+
+    /// The next batch: the oldest jobs with up to `max_bytes`, or a single larger one.
+    fn take(&mut self, max_bytes: usize) -> Vec<QueuedJob> {
+        let mut taken = Vec::new();
+        let mut left = max_bytes.min(BATCH_BYTES);
+        while let Some(next) = self.jobs.front()
+            && (taken.is_empty() || next.bytes <= left)
+            && let Some(queued) = self.jobs.pop_front()
+        {
+            left = left.saturating_sub(queued.bytes);
+            self.bytes -= queued.bytes;
+            self.durable_jobs -= usize::from(queued.job.durable);
+            taken.push(queued);
+        }
+        taken
+    }
+}
+
+/// The job queue. Its size is bounded by the permits that the jobs hold.
+#[derive(Default)]
+pub struct Queue {
+    state: Mutex<State>,
+    arrived: Condvar,
+}
+
+impl Queue {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a job; `false` if the queue is closed.
+    pub fn push(&self, queued: QueuedJob) -> bool {
+        let mut state = self.state();
+        if state.closed {
+            return false;
+        }
+        state.bytes += queued.bytes;
+        state.durable_jobs += usize::from(queued.job.durable);
+        state.jobs.push_back(queued);
+        let wake = match state.thread {
+            Thread::Running => false,
+            Thread::Lingering => state.is_due(),
+            Thread::Idle => true,
+        };
+        self.release(state, wake);
+        true
+    }
+
+    /// Rejects further jobs. Those already queued can still be taken.
+    pub fn close(&self) {
+        let mut state = self.state();
+        state.closed = true;
+        self.release(state, true);
+    }
+
+    /// Waits for the next batch of up to `max_bytes`, or a single larger job. `None` once the queue
+    /// is closed and empty.
+    pub fn take(&self, max_bytes: usize) -> Option<Vec<QueuedJob>> {
+        let mut state = self.state();
+        let mut until = Instant::now() + LINGER;
+        loop {
+            if state.is_due() {
+                let taken = state.take(max_bytes);
+                return (!taken.is_empty()).then_some(taken);
+            }
+            let left = until.saturating_duration_since(Instant::now());
+            if !left.is_zero() {
+                state.thread = Thread::Lingering;
+                state = self
+                    .arrived
+                    .wait_timeout(state, left)
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .0;
+            } else if state.jobs.is_empty() {
+                state.thread = Thread::Idle;
+                state = self
+                    .arrived
+                    .wait(state)
+                    .unwrap_or_else(PoisonError::into_inner);
+                until = Instant::now() + LINGER;
+            } else {
+                return Some(state.take(max_bytes));
+            }
+            state.thread = Thread::Running;
+        }
+    }
+
+    fn release(&self, mut state: MutexGuard<'_, State>, wake: bool) {
+        if wake {
+            // One wakeup is enough: the thread checks all jobs.
+            state.thread = Thread::Running;
+        }
+        drop(state);
+        if wake {
+            self.arrived.notify_one();
+        }
+    }
+}
+
+/// Closes the queue when the last handle to the writer is dropped.
+#[derive(Default)]
+pub struct ClosingQueue(pub std::sync::Arc<Queue>);
+
+impl Drop for ClosingQueue {
+    fn drop(&mut self) {
+        self.0.close();
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, clippy::expect_used)]
+mod tests {
+    use std::sync::Arc;
+
+    use tokio::sync::Semaphore;
+
+    use super::*;
+    use crate::engine::{Op, Space};
+
+    fn queued(durable: bool, bytes: usize) -> QueuedJob {
+        let ops = vec![Op::Delete {
+            space: Space::Log,
+            key: 1,
+        }];
+        let _permits = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
+        QueuedJob {
+            job: Job {
+                ops,
+                durable,
+                ..Job::default()
+            },
+            bytes,
+            _permits,
+        }
+    }
+
+    fn woken_by(thread: Thread, queued: QueuedJob) -> bool {
+        let queue = Queue::default();
+        queue.state().thread = thread;
+        assert!(queue.push(queued));
+        let after = queue.state().thread;
+        after != thread
+    }
+
+    #[test]
+    fn only_a_durable_job_or_many_bytes_end_the_lingering() {
+        assert!(!woken_by(Thread::Lingering, queued(false, 10)));
+        assert!(woken_by(Thread::Lingering, queued(true, 10)));
+        assert!(woken_by(Thread::Lingering, queued(false, LINGER_BYTES)));
+        assert!(woken_by(Thread::Idle, queued(false, 10)));
+    }
+
+    #[test]
+    fn a_batch_keeps_the_order_and_its_bound() {
+        for (most, bound) in [(usize::MAX, BATCH_BYTES), (1000, 1000)] {
+            let queue = Queue::default();
+            let size = |n: usize| bound / 2 - 1 + n;
+            (0..4).for_each(|n| assert!(queue.push(queued(n == 3, size(n)))));
+            assert!(queue.push(queued(true, 2 * bound)));
+            let batch = || {
+                queue
+                    .take(most)
+                    .map(|batch| batch.iter().map(|queued| queued.bytes).collect())
+            };
+            let sizes: Vec<Vec<usize>> = std::iter::from_fn(batch).take(4).collect();
+            assert_eq!(
+                sizes,
+                [
+                    vec![size(0), size(1)],
+                    vec![size(2)],
+                    vec![size(3)],
+                    vec![2 * bound]
+                ]
+            );
+        }
+    }
+
+    #[test]
+    fn a_closed_queue_hands_out_its_jobs_and_refuses_new_ones() {
+        let queue = Queue::default();
+        queue.push(queued(false, 10));
+        queue.close();
+        assert!(!queue.push(queued(true, 10)));
+        assert_eq!(queue.take(1000).map(|batch| batch.len()), Some(1));
+        assert!(queue.take(1000).is_none());
+    }
+
+    #[test]
+    fn a_job_waits_only_a_moment_for_a_durable_one() {
+        let queue = Queue::default();
+        queue.push(queued(false, 10));
+        let begin = Instant::now();
+        assert_eq!(queue.take(1000).map(|batch| batch.len()), Some(1));
+        assert!(begin.elapsed() >= LINGER);
+    }
+}

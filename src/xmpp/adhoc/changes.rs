@@ -1,0 +1,155 @@
+//! Administrative commands that modify state.
+
+use hearth_base::jid::Jid;
+use hearth_base::secrets::Secret;
+use hearth_service::sessions::greetings::{self, Greeting};
+use hearth_service::users::Account;
+use hearth_state::properties::ADMINS;
+use hearth_xml::forms::Submitted;
+
+use super::{Answer, Request, missing};
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+impl Request<'_> {
+    pub(super) async fn add_user(&self, given: Submitted<'_>) -> Answer {
+        let jid = given.first("accountjid");
+        let jid = jid.ok_or_else(|| missing("the address and the password"))?;
+        let (password, again) = (given.first("password"), given.first("password-verify"));
+        if password.is_none() || again.is_some_and(|again| Some(again) != password) {
+            let error = StanzaError::new(StanzaCondition::NotAcceptable);
+            return Err(error.with_text("the two passwords are not the same"));
+        }
+        let names = ["given_name", "surname"].map(|name| given.first(name));
+        let name = names.into_iter().flatten().collect::<Vec<_>>().join(" ");
+        let account = Account {
+            username: Some(self.user(&jid)?.to_string()),
+            password: password.map(Secret::new),
+            name: Some(name),
+            email: given.first("email"),
+            properties: None,
+        };
+        let (service, caller) = (self.session.service(), self.session.caller());
+        service.create_users(&caller, vec![account]).await?;
+        Ok(None)
+    }
+
+    pub(super) async fn delete_users(&self, given: Submitted<'_>) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        for user in self.users(given)? {
+            service.delete_user(&caller, user).await?;
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn disable_users(&self, given: Submitted<'_>) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        for user in self.users(given)? {
+            service.lock_user(&caller, user).await?;
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn enable_users(&self, given: Submitted<'_>) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        for user in self.users(given)? {
+            service.unlock_user(&caller, user).await?;
+        }
+        Ok(None)
+    }
+
+    /// A full JID ends one session, a bare JID all sessions of the user.
+    pub(super) async fn end_sessions(&self, given: Submitted<'_>) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        self.users(given)?; // validates all JIDs before ending any session
+        for address in given.all("accountjids") {
+            let jid = Jid::parse(&address).map_err(|_| StanzaCondition::JidMalformed)?;
+            if jid.resource.is_some() {
+                service.end_session(&caller, jid).await?;
+            } else {
+                service.kick_user(&caller, self.user(&address)?).await?;
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn change_password_of(&self, given: Submitted<'_>) -> Answer {
+        let (jid, password) = (given.first("accountjid"), given.first("password"));
+        let Some((jid, password)) = jid.zip(password) else {
+            return Err(missing("the address and the password"));
+        };
+        let account = Account {
+            password: Some(Secret::new(password)),
+            ..Account::default()
+        };
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let user = self.user(&jid)?;
+        service.update_user(&caller, user, account).await?;
+        Ok(None)
+    }
+
+    pub(super) async fn announce(&self, given: Submitted<'_>) -> Answer {
+        let text = given.all("announcement").join("\n");
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let subject = given.first("subject");
+        service.announce(&caller, subject, &text).await?;
+        Ok(None)
+    }
+
+    /// The current text of a greeting, as lines.
+    pub(super) fn greeting(&self, greeting: Greeting) -> Vec<String> {
+        let text = greeting.text(&self.session.service().local());
+        let text = text.unwrap_or_default();
+        text.lines().map(str::to_owned).collect()
+    }
+
+    pub(super) async fn greet(&self, greeting: Greeting, given: Submitted<'_>) -> Answer {
+        let lines = match greeting {
+            Greeting::OfTheDay => given.all("motd"),
+            Greeting::Welcome => given.all("welcome"),
+        };
+        if lines.is_empty() {
+            return Err(missing("the words of the message"));
+        }
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let text = lines.join("\n");
+        service.set_greeting(&caller, greeting, text).await?;
+        Ok(None)
+    }
+
+    /// Online users receive the message of the day immediately, all others when they log in.
+    pub(super) async fn greet_now(&self, given: Submitted<'_>) -> Answer {
+        self.greet(Greeting::OfTheDay, given).await?;
+        let (service, caller) = (self.session.service(), self.session.caller());
+        let title = greetings::title(&service.local());
+        let text = given.all("motd").join("\n");
+        service.announce(&caller, title, &text).await?;
+        Ok(None)
+    }
+
+    pub(super) async fn delete_greeting(&self, greeting: Greeting) -> Answer {
+        let (service, caller) = (self.session.service(), self.session.caller());
+        service.delete_greeting(&caller, greeting).await?;
+        Ok(None)
+    }
+
+    /// The current administrators.
+    pub(super) fn admins(&self) -> Vec<String> {
+        let service = self.session.service();
+        let state = service.local();
+        let admins = state.properties.distinct_admins(service.domain());
+        admins.map(|admin| admin.to_string()).collect()
+    }
+
+    pub(super) async fn edit_admins(&self, given: Submitted<'_>) -> Answer {
+        let addresses = given.all("adminjids");
+        if addresses.is_empty() {
+            return Err(missing("the administrators"));
+        }
+        let service = self.session.service();
+        let address = |jid: &String| Ok(self.session.account(&self.user(jid)?).to_string());
+        let admins: Result<Vec<String>, StanzaError> = addresses.iter().map(address).collect();
+        let (caller, admins) = (self.session.caller(), admins?.join(","));
+        service.set_property(&caller, ADMINS, admins).await?;
+        Ok(None)
+    }
+}

@@ -1,0 +1,129 @@
+//! Resource binding (RFC 6120 §7): a client gets its full JID, and with it a session.
+
+use hearth_base::ids;
+use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
+use hearth_service::{Connection, ServiceError};
+use hearth_state::Refusal;
+use hearth_state::devices::DeviceLogin;
+use hearth_xml::ns;
+use hearth_xml::{Element, StreamCondition, StreamError, result};
+
+use crate::connection::channel::Stop;
+use crate::connection::negotiation::Negotiation;
+use crate::session::clients::Bound;
+use crate::stanza_error::{StanzaCondition, StanzaError, StanzaErrorType};
+
+impl Negotiation<'_> {
+    /// Handles a bind request. A rejected request yields an error response, and the client can try
+    /// again.
+    pub async fn bind_resource(
+        &mut self,
+        user: &Localpart,
+        request: &Element,
+    ) -> Result<Result<Bound, Element>, Stop> {
+        let asked = request.child("bind", ns::BIND);
+        let is_request = request.is("iq", ns::CLIENT) && request.attr("type") == Some("set");
+        let Some(asked) = asked.filter(|_| is_request) else {
+            let error = StreamError::new(StreamCondition::NotAuthorized);
+            return Err(error.with_text("bind a resource first").into());
+        };
+        let refuse = |error: StanzaError| {
+            Ok(Err(error
+                .answer(request)
+                .unwrap_or_else(|| result(request))))
+        };
+        let resource = match resource(asked) {
+            Ok(resource) => resource,
+            Err(error) => return refuse(error),
+        };
+        let bare = BareJid::new(Some(user), self.server.service.domain());
+        let wanted = Wanted {
+            carbons: false,
+            device: self.device.clone(),
+        };
+        match open(self, Jid::new(bare, Some(resource)), wanted).await {
+            Ok(bound) => {
+                let jid = Element::new("jid", ns::BIND).with_text(bound.jid.to_string());
+                let bind = Element::new("bind", ns::BIND).with_child(jid);
+                self.channel.put(&result(request).with_child(bind));
+                Ok(Ok(bound))
+            }
+            Err(error) => {
+                let limit = self.server.service.config().xmpp.sessions_per_user;
+                refuse(refusal(&error, limit)?)
+            }
+        }
+    }
+}
+
+/// The requested resource, or a random one.
+fn resource(asked: &Element) -> Result<Resource, StanzaError> {
+    let text = asked.child("resource", ns::BIND).map(Element::text);
+    let text = match text.filter(|text| !text.is_empty()) {
+        Some(text) => text.into_owned(),
+        None => ids::random_secret().map_err(|_| StanzaCondition::InternalServerError)?,
+    };
+    Resource::parse(&text).map_err(|_| StanzaCondition::BadRequest.into())
+}
+
+/// The properties of a new session that are replicated along with its JID.
+pub struct Wanted {
+    /// Whether the client has enabled message carbons.
+    pub carbons: bool,
+    /// The client's device, if it has identified one.
+    pub device: Option<DeviceLogin>,
+}
+
+pub async fn open(
+    negotiation: &Negotiation<'_>,
+    jid: Jid,
+    wanted: Wanted,
+) -> Result<Bound, ServiceError> {
+    let server = negotiation.server;
+    let client = server.clients.add();
+    let connection = Connection {
+        stream: client.stream,
+        address: negotiation.address,
+        is_secure: negotiation.is_secure,
+        carbons: wanted.carbons,
+        device: wanted.device,
+    };
+    match server.service.open_session(jid.clone(), &connection).await {
+        Ok(serial) => {
+            // Cannot fail: this is the only place that sets it.
+            let _ = client.session.set((jid.clone(), serial));
+            Ok(Bound {
+                client,
+                jid,
+                serial,
+            })
+        }
+        Err(error) => {
+            if matches!(error, ServiceError::Unavailable(_)) {
+                let (service, stream) = (server.service.clone(), client.stream);
+                tokio::spawn(async move { service.abandon_session(jid, stream).await });
+            }
+            Err(error)
+        }
+    }
+}
+
+/// Maps a failure to its stanza error (RFC 6120 §7.6.2, §7.7.2). An account that has just been
+/// locked or deleted gets a stream error instead.
+fn refusal(error: &ServiceError, session_limit: usize) -> Result<StanzaError, StreamError> {
+    Ok(match error {
+        ServiceError::Refused(Refusal::UserLocked(_) | Refusal::UserNotFound(_)) => {
+            return Err(StreamCondition::NotAuthorized.into());
+        }
+        ServiceError::Refused(Refusal::SessionExists(_)) => {
+            StanzaError::new(StanzaCondition::Conflict).with_type(StanzaErrorType::Modify)
+        }
+        ServiceError::Refused(Refusal::NotASession(_)) => StanzaCondition::BadRequest.into(),
+        ServiceError::Refused(Refusal::TooManySessions(_)) => {
+            StanzaError::new(StanzaCondition::ResourceConstraint).with_text(format!(
+                "too many sessions: the limit is {session_limit} per user (xmpp.sessions_per_user), so disconnect another client first"
+            ))
+        }
+        _ => StanzaCondition::ResourceConstraint.into(),
+    })
+}

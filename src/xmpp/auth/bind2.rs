@@ -1,0 +1,223 @@
+//! Inline features of SASL2 (XEP-0388): stream resumption, Bind 2 (XEP-0386) and FAST tokens
+//! (XEP-0484). They give a client a usable session after one round trip.
+
+use data_encoding::BASE32_NOPAD;
+use hearth_base::ids;
+use hearth_base::jid::{BareJid, Jid, Localpart, Resource};
+use hearth_base::secrets::ScramHash;
+use hearth_service::archive::Owner;
+use hearth_service::{KnownToken, ServiceError};
+use hearth_state::Refusal;
+use hearth_state::devices::DeviceLogin;
+use hearth_xml::ns;
+use hearth_xml::{Element, Limits, after_binding, after_login};
+
+use super::bind::{Wanted, open};
+use super::{Bind, Request, SaslFailure};
+use crate::connection::channel::Stop;
+use crate::connection::negotiation::{Negotiation, Start, features};
+use crate::csi::Held;
+use crate::mam::metadata;
+use crate::session::clients::Bound;
+use crate::session::progress::Progress;
+use crate::sm::resumption::sleep_time;
+
+/// What follows a successful authentication.
+pub enum Entry {
+    /// The client restarts the stream.
+    Restarts(Localpart),
+    /// The client binds a resource on the same stream.
+    GoesOn(Localpart),
+    /// The client already has its session.
+    Begins(Start),
+}
+
+/// Authentication can still fail while the inline requests are processed.
+pub type Entered = Result<Entry, SaslFailure>;
+
+impl Negotiation<'_> {
+    /// Executes the inline requests and sends the SASL2 success. `success` contains the mechanism's
+    /// final data.
+    pub(crate) async fn begin(
+        &mut self,
+        user: Localpart,
+        mut success: Element,
+        mut request: Request,
+    ) -> Result<Entered, Stop> {
+        let token = self.new_token(&user, &mut request);
+        success = success.with_children(token.map(|token| token_element(&token)));
+        let device = request.device.take();
+        if let Some(resume) = &request.resume {
+            match self.find_session(&user, resume).await? {
+                Ok((client, received)) => {
+                    let (jid, serial) = client.session.get().cloned().unzip();
+                    if let Err(error) = self.note(&user, device, serial).await {
+                        return Ok(Err(refused(&error)));
+                    }
+                    let jid = jid.map_or_else(|| self.address_of(&user), |jid| jid.to_string());
+                    self.channel.relax(&Limits::AFTER_LOGIN);
+                    self.channel.answer_within(identified(success, jid));
+                    return Ok(Ok(Entry::Begins(Start::Resumed(client, received))));
+                }
+                Err(failed) => success.push(failed),
+            }
+        }
+        if let Some(bind) = request.bind {
+            return self.begin_session(user, success, bind, device).await;
+        }
+        // Kept, so that the session that is bound next is associated with the device.
+        self.device = device.clone().map(|login| DeviceLogin {
+            shown: None,
+            given: None,
+            ..login
+        });
+        if let Err(error) = self.note(&user, device, None).await {
+            return Ok(Err(refused(&error)));
+        }
+        self.channel.relax(&Limits::AFTER_LOGIN);
+        self.channel
+            .put(&identified(success, self.address_of(&user)));
+        let features = after_login(features(&self.server.service));
+        self.channel.send(&features).await?;
+        Ok(Ok(Entry::GoesOn(user)))
+    }
+
+    async fn begin_session(
+        &mut self,
+        user: Localpart,
+        success: Element,
+        bind: Bind,
+        device: Option<DeviceLogin>,
+    ) -> Result<Entered, Stop> {
+        let service = &self.server.service;
+        let own = device.as_ref().map(|login| login.id);
+        let Some(resource) = self.resource(&user, &bind, own) else {
+            return Ok(Err(SaslFailure::TemporaryAuthFailure));
+        };
+        let bare = BareJid::new(Some(&user), service.domain());
+        let jid = Jid::new(bare, Some(resource));
+        // A device that binds a new session has abandoned its earlier one.
+        let earlier = own.and_then(|id| service.session_of_device(&user, id));
+        if let Some(earlier) = earlier.filter(|earlier| earlier.jid != jid) {
+            service.replace_session(&earlier).await;
+        }
+        let wanted = Wanted {
+            carbons: bind.carbons,
+            device,
+        };
+        let bound = match open(self, jid, wanted).await {
+            Ok(bound) => bound,
+            Err(error) => return Ok(Err(refused(&error))),
+        };
+        let mut progress = Progress::default();
+        let answer = self.bound(&user, &bound, &bind, &mut progress).await;
+        let success = identified(success, bound.jid.to_string()).with_child(answer);
+        self.channel.relax(&Limits::AFTER_LOGIN);
+        self.channel.put(&success);
+        // A client that is offered stream management again enables it twice, which fails.
+        let is_managed = progress.management.is_some();
+        let features = features(&self.server.service);
+        let features = features.filter(|feature| !(is_managed && feature.is("sm", ns::SM)));
+        self.channel.put(&after_binding(features));
+        Ok(Ok(Entry::Begins(Start::New(
+            user,
+            bound,
+            Box::new(progress),
+        ))))
+    }
+
+    /// The `<bound/>` element: the results of the inline session features, and the archive's
+    /// metadata. Later messages are delivered live.
+    async fn bound(
+        &self,
+        user: &Localpart,
+        bound: &Bound,
+        bind: &Bind,
+        progress: &mut Progress,
+    ) -> Element {
+        let service = &self.server.service;
+        let state = service.local();
+        let enable = bind.enable.as_ref();
+        let enabled =
+            enable.map(|enable| progress.enable(enable, bound.serial, sleep_time(&state)));
+        if bind.is_inactive {
+            progress.held = Some(Held::new(&state).into());
+        }
+        let archive = metadata(service, Owner::User(user.clone())).await;
+        Element::new("bound", ns::BIND2)
+            .with_children(archive.ok())
+            .with_children(enabled)
+    }
+
+    /// The resource: the client's tag, followed by an id that is stable for the device but does not
+    /// reveal the device id.
+    fn resource(
+        &self,
+        user: &Localpart,
+        bind: &Bind,
+        device: Option<uuid::Uuid>,
+    ) -> Option<Resource> {
+        let own = match device {
+            Some(device) => {
+                let state = self.server.service.local();
+                let key = state.properties.cluster_key().as_bytes();
+                let about = format!("resource of {device} {user}");
+                let hash = ScramHash::Sha256.hmac(key, about.as_bytes());
+                BASE32_NOPAD.encode(hash.get(..10)?).to_lowercase()
+            }
+            None => ids::random_secret().ok()?,
+        };
+        let tag = bind.tag.as_ref();
+        let text = tag.map_or_else(|| own.clone(), |tag| format!("{tag}/{own}"));
+        Resource::parse(&text).ok()
+    }
+
+    /// Issues a new FAST token and adds it to the device login that will be replicated.
+    fn new_token(&self, user: &Localpart, request: &mut Request) -> Option<KnownToken> {
+        let login = request.device.as_mut()?;
+        let service = &self.server.service;
+        let token = service.new_token(user, login.id, request.token, request.used.as_ref())?;
+        login.given = Some(token.0);
+        Some(token)
+    }
+
+    async fn note(
+        &self,
+        user: &Localpart,
+        device: Option<DeviceLogin>,
+        session: Option<u64>,
+    ) -> Result<(), ServiceError> {
+        match device {
+            Some(login) => {
+                let service = &self.server.service;
+                service.note_device(user, login, session).await
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn address_of(&self, user: &Localpart) -> String {
+        self.server.service.jid(user).to_string()
+    }
+}
+
+fn identified(success: Element, jid: String) -> Element {
+    success.with_child(Element::new("authorization-identifier", ns::SASL2).with_text(jid))
+}
+
+fn token_element((token, text): &KnownToken) -> Element {
+    Element::new("token", ns::FAST)
+        .with_attr("expiry", token.ends.to_stamp())
+        .with_attr("token", text.expose())
+}
+
+/// An account may have been locked or deleted, or a token revoked, since it was looked up.
+fn refused(error: &ServiceError) -> SaslFailure {
+    match error {
+        ServiceError::Refused(Refusal::UserLocked(_)) => SaslFailure::AccountDisabled,
+        ServiceError::Refused(Refusal::UserNotFound(_)) => SaslFailure::NotAuthorized,
+        ServiceError::Refused(Refusal::TokenEnded) => SaslFailure::CredentialsExpired,
+        ServiceError::Refused(Refusal::TooManySessions(_)) => SaslFailure::TooManySessions,
+        _ => SaslFailure::TemporaryAuthFailure,
+    }
+}

@@ -1,0 +1,143 @@
+//! The messages of SCRAM (RFC 5802 §5, §7).
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hearth_base::secrets::Credential;
+use subtle::ConstantTimeEq;
+
+use super::SaslFailure;
+use super::channel_binding::Flag;
+
+/// The `client-first-message`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct ClientFirst {
+    /// The authorization identity.
+    pub(super) authzid: Option<String>,
+    /// The username.
+    pub(super) name: String,
+    /// The channel binding flag.
+    pub(super) flag: Flag,
+    nonce: String,
+    /// The expected `c=` value, before base64: the GS2 header and the channel binding data.
+    pub(super) channel: Vec<u8>,
+    /// The `client-first-message-bare`: the message without its GS2 header.
+    bare: String,
+}
+
+impl ClientFirst {
+    pub(super) fn parse(message: &str) -> Result<Self, SaslFailure> {
+        let mut parts = message.splitn(3, ',');
+        let (Some(flag), Some(authzid), Some(bare)) = (parts.next(), parts.next(), parts.next())
+        else {
+            return Err(SaslFailure::MalformedRequest);
+        };
+        let authzid = if authzid.is_empty() {
+            None
+        } else {
+            Some(name(authzid, "a=")?)
+        };
+        let mut attributes = bare.split(',');
+        let name = name(attributes.next().unwrap_or_default(), "n=")?;
+        let nonce = value(attributes.next(), "r=")?;
+        if nonce.is_empty() || !nonce.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(SaslFailure::MalformedRequest);
+        }
+        Ok(Self {
+            authzid,
+            name,
+            flag: Flag::parse(flag)?,
+            nonce: nonce.to_owned(),
+            channel: message[..message.len() - bare.len()].into(),
+            bare: bare.to_owned(),
+        })
+    }
+}
+
+/// A SCRAM exchange that is waiting for the client's proof.
+#[derive(Debug)]
+pub(super) struct Exchange {
+    pub(super) credential: Credential,
+    /// The combined client and server nonce.
+    nonce: String,
+    channel: Vec<u8>,
+    /// The `AuthMessage` so far, which both sides sign.
+    said: String,
+}
+
+impl Exchange {
+    /// Starts the exchange, and returns it with the `server-first-message`. `nonce` is the server's
+    /// part of the nonce.
+    pub(super) fn begin(first: ClientFirst, credential: Credential, nonce: &str) -> (Self, String) {
+        let nonce = first.nonce + nonce;
+        let salt = STANDARD.encode(credential.salt());
+        let challenge = format!("r={nonce},s={salt},i={}", credential.iterations());
+        let said = format!("{},{challenge}", first.bare);
+        (
+            Self {
+                credential,
+                nonce,
+                channel: first.channel,
+                said,
+            },
+            challenge,
+        )
+    }
+
+    /// Verifies the client's proof, and returns the `server-final-message` with the server's
+    /// signature.
+    pub(super) fn finish(&self, message: &str) -> Result<String, SaslFailure> {
+        let (rest, proof) = message
+            .rsplit_once(",p=")
+            .ok_or(SaslFailure::MalformedRequest)?;
+        let mut attributes = rest.split(',');
+        let channel = value(attributes.next(), "c=")?;
+        let nonce = value(attributes.next(), "r=")?;
+        let proof = STANDARD
+            .decode(proof)
+            .map_err(|_| SaslFailure::MalformedRequest)?;
+        let said = format!("{},{rest}", self.said);
+        if nonce != self.nonce || !self.is_proof(&proof, &said) {
+            return Err(SaslFailure::NotAuthorized);
+        }
+        if channel != STANDARD.encode(&self.channel) {
+            return Err(SaslFailure::OtherChannel);
+        }
+        let hash = self.credential.hash();
+        let signature = hash.hmac(self.credential.server_key(), said.as_bytes());
+        Ok(format!("v={}", STANDARD.encode(signature)))
+    }
+
+    /// Whether the proof was made with the `ClientKey` whose hash is the `StoredKey`.
+    fn is_proof(&self, proof: &[u8], said: &str) -> bool {
+        let (hash, stored_key) = (self.credential.hash(), self.credential.stored_key());
+        let signature = hash.hmac(stored_key, said.as_bytes());
+        let client_key: Vec<u8> = signature.iter().zip(proof).map(|(a, b)| a ^ b).collect();
+        let fits = hash.digest(&client_key).ct_eq(stored_key);
+        proof.len() == signature.len() && fits.into()
+    }
+}
+
+fn value<'m>(attribute: Option<&'m str>, name: &str) -> Result<&'m str, SaslFailure> {
+    let value = attribute.and_then(|attribute| attribute.strip_prefix(name));
+    value.ok_or(SaslFailure::MalformedRequest)
+}
+
+/// Decodes a `saslname` attribute, in which `=2C` is a comma and `=3D` an equals sign.
+fn name(attribute: &str, prefix: &str) -> Result<String, SaslFailure> {
+    let mut parts = value(Some(attribute), prefix)?.split('=');
+    let mut name = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let (plain, rest) = match part.split_at_checked(2) {
+            Some(("2C", rest)) => (',', rest),
+            Some(("3D", rest)) => ('=', rest),
+            _ => return Err(SaslFailure::MalformedRequest),
+        };
+        name.push(plain);
+        name.push_str(rest);
+    }
+    if name.is_empty() {
+        Err(SaslFailure::MalformedRequest)
+    } else {
+        Ok(name)
+    }
+}

@@ -1,0 +1,91 @@
+//! SCRAM hash upgrade (XEP-0480) for accounts that only have SHA-1 credentials. The client derives
+//! the new credentials from the password during the login, so the server never sees the password.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hearth_base::jid::Localpart;
+use hearth_base::secrets::{Credential, ScramHash};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::{Login, Next, SaslFailure, Step, sasl};
+
+/// The name of the SASL2 task.
+pub(super) const TASK: &str = "UPGR-SCRAM-SHA-256";
+/// The length of a salted password, in bytes.
+const SALTED: usize = 32;
+
+/// A user who has authenticated with a weak hash.
+#[derive(Debug)]
+pub(super) struct Weak {
+    user: Localpart,
+    keys: Credential,
+}
+
+/// A user's upgraded SCRAM credentials.
+#[derive(Debug)]
+pub struct Upgrade {
+    pub user: Localpart,
+    /// The credential that the user authenticated with.
+    pub weak: Credential,
+    pub better: Credential,
+}
+
+impl Login {
+    /// Offers the upgrade task to an authenticated client. `data` is the mechanism's final data.
+    pub(super) fn ask_for_keys(&mut self, user: Localpart, data: &[u8], keys: Credential) -> Next {
+        let task = Element::new("task", ns::SASL2).with_text(TASK);
+        let tasks = Element::new("tasks", ns::SASL2).with_child(task);
+        self.step = Step::Task(Weak { user, keys });
+        Next::Send(sasl::with_data("continue", data).with_child(tasks))
+    }
+
+    pub(super) fn begin_task(&mut self, weak: Weak, next: &Element) -> Result<Next, SaslFailure> {
+        if next.attr("task") != Some(TASK) {
+            return Err(SaslFailure::MalformedRequest);
+        }
+        self.step = Step::Salt(weak);
+        Ok(Next::Salt)
+    }
+
+    /// Supplies a random salt and the iteration count for the new credentials.
+    pub fn salt(&mut self, salt: [u8; 16], iterations: u32) -> Next {
+        let Step::Salt(weak) = std::mem::take(&mut self.step) else {
+            return self.unavailable();
+        };
+        let data = Element::new("salt", ns::SCRAM_UPGRADE)
+            .with_attr("iterations", iterations.to_string())
+            .with_text(STANDARD.encode(salt));
+        self.step = Step::Keys(weak, salt, iterations);
+        Next::Send(Element::new("task-data", ns::SASL2).with_child(data))
+    }
+
+    pub(super) fn take_keys(
+        &mut self,
+        Weak { user, keys }: Weak,
+        (salt, iterations): ([u8; 16], u32),
+        data: &Element,
+    ) -> Result<Next, SaslFailure> {
+        let hash = data.child("hash", ns::SCRAM_UPGRADE);
+        let hash = hash.ok_or(SaslFailure::MalformedRequest)?.text();
+        let salted = STANDARD.decode(hash.trim());
+        let salted = salted.map_err(|_| SaslFailure::IncorrectEncoding)?;
+        if salted.len() != SALTED {
+            return Err(SaslFailure::MalformedRequest);
+        }
+        self.step = Step::Upgraded(user.clone());
+        Ok(Next::Upgrade(Box::new(Upgrade {
+            user,
+            weak: keys,
+            better: Credential::of_salted(ScramHash::Sha256, &salted, salt, iterations),
+        })))
+    }
+
+    /// Completes the login, whether or not the new credentials could be stored.
+    pub fn upgraded(&mut self) -> Next {
+        match std::mem::take(&mut self.step) {
+            Step::Upgraded(user) => Next::Done(user, sasl::with_data("success", &[])),
+            _ => self.unavailable(),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! The blocking command (XEP-0191).
+
+use std::sync::atomic::Ordering;
+
+use hearth_base::jid::Jid;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use crate::blocking::list;
+use crate::iq::{Answer, Request, To};
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+impl Request<'_> {
+    pub fn blocklist(&self) -> Answer {
+        self.only_to(&[To::Account])?;
+        self.only_get()?;
+        let session = self.session;
+        // Enable pushes before reading the list, so that no change is missed.
+        session.client.has_blocks.store(true, Ordering::SeqCst);
+        let state = session.service().local();
+        Ok(Some(list("blocklist", state.blocks.of(&session.user))))
+    }
+
+    pub async fn block(&self) -> Answer {
+        let jids = self.blocked()?;
+        if jids.is_empty() {
+            return Err(StanzaCondition::BadRequest.into());
+        }
+        let (session, service) = (self.session, self.session.service());
+        service.block(session.user.clone(), jids).await?;
+        Ok(None)
+    }
+
+    /// A request without items unblocks everyone.
+    pub async fn unblock(&self) -> Answer {
+        let jids = self.blocked()?;
+        let (session, service) = (self.session, self.session.service());
+        service.unblock(session.user.clone(), jids).await?;
+        Ok(None)
+    }
+
+    fn blocked(&self) -> Result<Vec<Jid>, StanzaError> {
+        self.only_to(&[To::Account])?;
+        if !self.is_set {
+            return Err(StanzaCondition::BadRequest.into());
+        }
+        let items = self.payload.children();
+        let items = items.filter(|item| item.is("item", ns::BLOCKING));
+        let jid = |item: &Element| {
+            let jid = item.attr("jid").ok_or(StanzaCondition::BadRequest)?;
+            Ok(Jid::parse(jid).map_err(|_| StanzaCondition::JidMalformed)?)
+        };
+        items.map(jid).collect()
+    }
+}

@@ -1,0 +1,284 @@
+//! The XML stream to and from one client, over any transport.
+//!
+//! Reads and writes are cancel safe, so a session can be closed while it is waiting in either.
+
+use std::collections::VecDeque;
+use std::io;
+use std::time::Duration;
+
+use bytes::{Buf, Bytes};
+use hearth_xml::{
+    Element, Limits, Reader, Received, StanzaText, StreamCondition, StreamError, Transport,
+    websocket,
+};
+use tokio::io::AsyncReadExt;
+use tokio::time::timeout;
+
+use super::rate_limit::Pace;
+use super::tls::Acceptor;
+use super::transport::Wire;
+use crate::auth::ChannelBinding;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// Timeout of one flush. A client that takes longer is gone or has stopped reading.
+const WRITE_TIME: Duration = Duration::from_secs(30);
+/// Timeout of each step in closing a stream.
+const CLOSE_TIME: Duration = Duration::from_secs(2);
+/// The most whitespace to skip before a TLS handshake, in bytes.
+const WHITESPACE_MAX: usize = 64;
+
+/// Why a stream ends.
+#[derive(Debug)]
+pub enum Stop {
+    /// The client closed the stream.
+    Ended,
+    /// The connection is broken.
+    Lost,
+    /// The session was resumed on another node.
+    Moved,
+    /// The node is shutting down. The client can resume its session on another node.
+    Leaving,
+    /// The server closes the stream with a stream error.
+    Error(StreamError),
+}
+
+impl<E: Into<StreamError>> From<E> for Stop {
+    fn from(error: E) -> Self {
+        Self::Error(error.into())
+    }
+}
+
+pub struct Channel {
+    wire: Wire,
+    pace: Pace,
+    limits: &'static Limits,
+    /// The incremental parser. `None` for WebSocket, where each message is its own document.
+    reader: Option<Box<Reader>>,
+    unread: Bytes,
+    /// Pending output: one string per element for WebSocket, a single string for TCP.
+    waiting: VecDeque<String>,
+    /// How many bytes of the first pending string have been written.
+    written: usize,
+    /// Whether our stream header has been sent. A stream error must follow it.
+    pub is_open: bool,
+    /// Whether this node has passed a read barrier since the last bytes arrived.
+    pub is_caught_up: bool,
+    /// An element that wraps the next element sent.
+    around: Option<Box<Element>>,
+}
+
+impl Channel {
+    pub fn new(wire: Wire, pace: Pace) -> Self {
+        let mut channel = Self {
+            wire,
+            pace,
+            limits: &Limits::BEFORE_LOGIN,
+            reader: None,
+            unread: Bytes::new(),
+            waiting: VecDeque::new(),
+            written: 0,
+            is_open: false,
+            is_caught_up: false,
+            around: None,
+        };
+        channel.restart(&Limits::BEFORE_LOGIN);
+        channel
+    }
+
+    pub fn transport(&self) -> Transport {
+        self.wire.transport()
+    }
+
+    /// Restarts the stream on the same connection.
+    pub fn restart(&mut self, limits: &'static Limits) {
+        let is_tcp = self.transport() == Transport::Tcp;
+        self.reader = is_tcp.then(|| Box::new(Reader::new(limits)));
+        self.limits = limits;
+        self.is_open = false;
+    }
+
+    /// Changes the limits without restarting the stream.
+    pub fn relax(&mut self, limits: &'static Limits) {
+        if let Some(reader) = &mut self.reader {
+            reader.relax(limits);
+        }
+        self.limits = limits;
+    }
+
+    /// Applies the size limit and the byte rate to a stanza as it will be stored and sent.
+    pub fn check_size(&mut self, stanza: &Element) -> Result<(), StanzaError> {
+        let max = self.limits.stanza_bytes;
+        let len = stanza.written_len(max);
+        self.pace.count_written(len.unwrap_or(max));
+        len.map(drop).ok_or_else(|| {
+            StanzaError::new(StanzaCondition::PolicyViolation).with_text(format!(
+                "the stanza exceeds {max} bytes once its text is escaped and its namespace prefixes are expanded"
+            ))
+        })
+    }
+
+    /// Receives the next stream event from the client.
+    pub async fn receive(&mut self) -> Result<Received, Stop> {
+        loop {
+            if let Some(received) = self.parse()? {
+                self.pace.count_stanza();
+                return Ok(received);
+            }
+            self.pace.wait().await;
+            match self.wire.read().await {
+                Ok(Some(bytes)) => {
+                    self.pace.count_bytes(bytes.len());
+                    self.unread = bytes;
+                    self.is_caught_up = false;
+                }
+                Ok(None) | Err(_) => return Err(Stop::Lost),
+            }
+        }
+    }
+
+    /// The reader is also called with empty input, which lets it free its buffers.
+    fn parse(&mut self) -> Result<Option<Received>, StreamError> {
+        let Some(reader) = &mut self.reader else {
+            let message = std::mem::take(&mut self.unread);
+            let is_there = !message.is_empty();
+            let received = is_there.then(|| websocket::read(&message, self.limits));
+            return received.transpose();
+        };
+        let mut input = &self.unread[..];
+        let received = reader.read(&mut input);
+        let read = self.unread.len() - input.len();
+        self.unread.advance(read);
+        if self.unread.is_empty() {
+            self.unread = Bytes::new();
+        }
+        received
+    }
+
+    /// Appends to the pending output.
+    pub fn put_with(&mut self, write: impl FnOnce(Transport, &mut String)) {
+        let transport = self.transport();
+        match self.waiting.back_mut() {
+            Some(last) if transport == Transport::Tcp => write(transport, last),
+            _ => {
+                let mut text = String::new();
+                write(transport, &mut text);
+                self.waiting.push_back(text);
+            }
+        }
+    }
+
+    pub fn put(&mut self, element: &Element) {
+        let whole = self.around.take();
+        let whole = whole.map(|around| around.with_child(element.clone()));
+        let element = whole.as_ref().unwrap_or(element);
+        self.put_with(|transport, text| element.write(transport, text));
+    }
+
+    /// Sends the next element as the last child of `wrapper`. Only the resumed session knows its
+    /// stanza count, which goes inside the SASL2 success (XEP-0198 §10.2).
+    pub fn answer_within(&mut self, around: Element) {
+        self.around = Some(Box::new(around));
+    }
+
+    pub fn put_stanza(&mut self, stanza: &StanzaText, to: Option<&str>) {
+        self.put_with(|transport, text| stanza.write(to, transport, text));
+    }
+
+    /// Writes all pending output.
+    pub async fn flush(&mut self) -> Result<(), Stop> {
+        if self.waiting.is_empty() {
+            return Ok(());
+        }
+        let written = timeout(WRITE_TIME, self.write()).await;
+        written.map_err(|_| Stop::Lost)?.map_err(|_| Stop::Lost)
+    }
+
+    async fn write(&mut self) -> io::Result<()> {
+        while let Some(text) = self.waiting.front_mut() {
+            self.wire.write(text, &mut self.written).await?;
+            self.waiting.pop_front();
+            self.written = 0;
+        }
+        self.waiting.shrink_to_fit();
+        Ok(())
+    }
+
+    pub async fn send(&mut self, element: &Element) -> Result<(), Stop> {
+        self.put(element);
+        self.flush().await
+    }
+
+    /// Discards buffered whitespace. Returns false if anything else is buffered.
+    pub fn discard_whitespace(&mut self) -> bool {
+        let unread = std::mem::take(&mut self.unread);
+        unread.iter().all(u8::is_ascii_whitespace)
+    }
+
+    /// Skips whitespace that follows `<starttls/>` in a later TCP segment. A TLS record never starts
+    /// with such a byte.
+    pub async fn skip_to_handshake(&mut self) -> Result<(), Stop> {
+        let Wire::Tcp(socket) = &mut self.wire else {
+            return Ok(());
+        };
+        let mut byte = [0];
+        for _ in 0..WHITESPACE_MAX {
+            let count = socket.peek(&mut byte).await.map_err(|_| Stop::Lost)?;
+            if count == 0 || !byte.iter().all(u8::is_ascii_whitespace) {
+                break;
+            }
+            socket.read_u8().await.map_err(|_| Stop::Lost)?;
+        }
+        Ok(())
+    }
+
+    /// Performs the TLS handshake on a plaintext connection and restarts the stream. Returns the
+    /// connection's channel bindings.
+    pub async fn start_tls(&mut self, tls: &Acceptor) -> Result<Vec<ChannelBinding>, Stop> {
+        let Wire::Tcp(socket) = std::mem::replace(&mut self.wire, Wire::Closed) else {
+            return Err(Stop::Lost);
+        };
+        let (socket, bindings) = tls.accept(socket).await.map_err(|_| Stop::Lost)?;
+        self.wire = Wire::Tls(Box::new(socket));
+        self.restart(&Limits::BEFORE_LOGIN);
+        Ok(bindings)
+    }
+
+    /// Closes the stream and the connection.
+    pub async fn close(&mut self, why: &Stop) {
+        if self.end(why).await {
+            self.drain().await;
+        }
+    }
+
+    /// Closes the stream with the appropriate error. Returns false if there is no need to wait for
+    /// the client to close.
+    pub async fn end(&mut self, why: &Stop) -> bool {
+        if matches!(why, Stop::Lost) {
+            return false;
+        }
+        self.around = None;
+        match why {
+            Stop::Error(error) => self.put(&error.to_element()),
+            Stop::Moved => self.put(&StreamError::new(StreamCondition::Conflict).to_element()),
+            _ => {}
+        }
+        // A cleanly closed stream cannot be resumed (XEP-0198 §7).
+        if !matches!(why, Stop::Leaving) {
+            self.put_with(|transport, text| text.push_str(transport.end()));
+        }
+        let end = async {
+            self.write().await?;
+            self.wire.shutdown().await;
+            Ok::<_, io::Error>(())
+        };
+        let is_ended = matches!(timeout(CLOSE_TIME, end).await, Ok(Ok(())));
+        is_ended && !matches!(why, Stop::Leaving)
+    }
+
+    /// Waits until the client closes the connection. Closing with unread bytes would send a TCP
+    /// reset, and the client might miss the stream error.
+    pub async fn drain(&mut self) {
+        let drained = async { while let Ok(Some(_)) = self.wire.read().await {} };
+        let _ = timeout(CLOSE_TIME, drained).await;
+    }
+}

@@ -1,0 +1,229 @@
+//! Stream negotiation (RFC 6120 §4 to §7): TLS, authentication and resource binding, strictly in
+//! that order.
+//!
+//! Every step has time and size limits, and its memory is freed once the client has a session.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::ids;
+use hearth_base::jid::{BareJid, Localpart};
+use hearth_service::Service;
+use hearth_state::devices::DeviceLogin;
+use hearth_xml::ns;
+use hearth_xml::{
+    ClientHeader, Element, Limits, Received, ServerHeader, StreamCondition, StreamError,
+    after_login, before_tls,
+};
+use tokio::time::{Instant, timeout_at};
+
+use super::channel::{Channel, Stop};
+use crate::auth::ChannelBinding;
+use crate::auth::bind2::Entry;
+use crate::server::Server;
+use crate::session::clients::{Bound, Client};
+use crate::session::progress::Progress;
+use crate::sm::failed;
+use crate::{caps, csi};
+
+/// Like the other timeouts here, measured from when the connection was accepted.
+const TLS_TIME: Duration = Duration::from_secs(10);
+pub(crate) const LOGIN_TIME: Duration = Duration::from_secs(30);
+pub(crate) const BIND_TIME: Duration = Duration::from_secs(60);
+/// The timeout for a client that is filling in the in-band registration form.
+const REGISTRATION_TIME: Duration = Duration::from_secs(300);
+
+/// The session that the negotiation has produced.
+pub enum Start {
+    New(Localpart, Bound, Box<Progress>),
+    /// A resumed session, and how many of its stanzas the client has received.
+    Resumed(Arc<Client>, u32),
+}
+
+/// A client that has no session yet.
+pub struct Negotiation<'c> {
+    pub server: &'c Arc<Server>,
+    pub channel: &'c mut Channel,
+    pub address: IpAddr,
+    pub is_secure: bool,
+    /// The channel bindings of the TLS connection, if TLS terminates at this node.
+    pub bindings: Vec<ChannelBinding>,
+    pub begun: Instant,
+    /// The client's device, if it has identified one and has yet to bind a resource.
+    pub device: Option<DeviceLogin>,
+}
+
+impl Negotiation<'_> {
+    /// Upgrades a plaintext connection with STARTTLS.
+    pub async fn start_tls(&mut self) -> Result<(), Stop> {
+        self.bindings = within(self.begun + TLS_TIME, async {
+            self.open_stream(&before_tls()).await?;
+            self.expect_starttls().await?;
+            let proceed = Element::new("proceed", ns::TLS);
+            self.channel.send(&proceed).await?;
+            self.channel.skip_to_handshake().await?;
+            self.channel
+                .start_tls(&self.server.tls.for_starttls())
+                .await
+        })
+        .await?;
+        self.is_secure = true;
+        Ok(())
+    }
+
+    /// Performs the handshake of a direct TLS connection.
+    pub async fn accept_tls(&mut self) -> Result<(), Stop> {
+        let tls = self.server.tls.for_direct();
+        self.bindings = within(self.begun + TLS_TIME, self.channel.start_tls(&tls)).await?;
+        self.is_secure = true;
+        Ok(())
+    }
+
+    /// Authenticates the client, then binds a new session or resumes an existing one.
+    pub async fn log_in(&mut self) -> Result<Start, Stop> {
+        match within(self.begun + REGISTRATION_TIME, self.authenticate()).await? {
+            Entry::Restarts(user) => {
+                self.channel.restart(&Limits::AFTER_LOGIN);
+                let features = after_login(features(&self.server.service));
+                within(self.begun + BIND_TIME, self.open_stream(&features)).await?;
+                self.bind(user).await
+            }
+            Entry::GoesOn(user) => self.bind(user).await,
+            Entry::Begins(start) => Ok(start),
+        }
+    }
+
+    async fn bind(&mut self, user: Localpart) -> Result<Start, Stop> {
+        within(self.begun + BIND_TIME, async {
+            loop {
+                let request = self.element().await?;
+                let start = if request.is("resume", ns::SM) {
+                    let found = self.find_session(&user, &request).await?;
+                    found.map(|(client, received)| Start::Resumed(client, received))
+                } else if request.namespace() == ns::SM {
+                    Err(failed("unexpected-request"))
+                } else {
+                    let bound = self.bind_resource(&user, &request).await?;
+                    bound.map(|bound| Start::New(user.clone(), bound, Box::default()))
+                };
+                match start {
+                    Ok(start) => return Ok(start),
+                    Err(refusal) => self.channel.send(&refusal).await?,
+                }
+            }
+        })
+        .await
+    }
+
+    /// Sends our stream header if it is still missing, because a stream error cannot precede it.
+    pub fn prepare_end(&mut self, why: &Stop) {
+        if matches!(why, Stop::Error(_)) && !self.channel.is_open {
+            self.put_header(None);
+        }
+    }
+
+    /// Responds to the client's stream header and sends the stream features.
+    async fn open_stream(&mut self, features: &Element) -> Result<(), Stop> {
+        self.answer_header().await?;
+        self.channel.send(features).await
+    }
+
+    /// Responds to the client's stream header. The caller must send the stream features next.
+    pub(crate) async fn answer_header(&mut self) -> Result<ClientHeader, Stop> {
+        let header = loop {
+            match self.channel.receive().await? {
+                Received::Header(header) => break header,
+                Received::KeepAlive => {}
+                Received::Stanza(_) => return Err(StreamCondition::InvalidXml.into()),
+                Received::End => return Err(Stop::Ended),
+            }
+        };
+        self.put_header(header.from.as_ref());
+        self.check(&header).await?;
+        Ok(header)
+    }
+
+    fn put_header(&mut self, to: Option<&BareJid>) {
+        let id = ids::random_uuid().unwrap_or_default().to_string();
+        let from = self.server.service.domain();
+        let header = ServerHeader { from, to, id: &id };
+        self.channel
+            .put_with(|transport, text| header.write(transport, text));
+        self.channel.is_open = true;
+    }
+
+    async fn check(&self, header: &ClientHeader) -> Result<(), StreamError> {
+        if header.to.as_ref() != Some(self.server.service.domain()) {
+            return Err(StreamCondition::HostUnknown.into());
+        }
+        // A node that has just started may be connected to the cluster without holding a lease yet.
+        let service = &self.server.service;
+        if !service.lease().is_valid() && service.read().await.is_err() {
+            return Err(cut_off());
+        }
+        Ok(())
+    }
+
+    /// The next element from an unauthenticated client, which is logging in or registering first.
+    pub(crate) async fn element_of_stranger(&mut self, registers: bool) -> Result<Element, Stop> {
+        let time = if registers {
+            REGISTRATION_TIME
+        } else {
+            LOGIN_TIME
+        };
+        within(self.begun + time, self.element()).await
+    }
+
+    /// The next element, skipping whitespace keepalives.
+    pub(crate) async fn element(&mut self) -> Result<Element, Stop> {
+        loop {
+            match self.channel.receive().await? {
+                Received::Stanza(element) => return Ok(element),
+                Received::KeepAlive => {}
+                Received::End => return Err(Stop::Ended),
+                Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
+            }
+        }
+    }
+
+    /// Rejects plaintext pipelined after `<starttls/>`, which anyone on the path could have injected
+    /// (CVE-2011-0411). Whitespace is dropped, because go-xmpp ends every element with a newline.
+    async fn expect_starttls(&mut self) -> Result<(), Stop> {
+        let text = if !self.element().await?.is("starttls", ns::TLS) {
+            "the connection has to use TLS first"
+        } else if !self.channel.discard_whitespace() {
+            "unexpected data between the STARTTLS request and the TLS handshake"
+        } else {
+            return Ok(());
+        };
+        let error = StreamError::new(StreamCondition::PolicyViolation);
+        Err(error.with_text(text).into())
+    }
+}
+
+/// The stream features after authentication, other than resource binding.
+pub(crate) fn features(service: &Service) -> impl Iterator<Item = Element> + use<> {
+    let management = Element::new("sm", ns::SM);
+    let versions = Element::new("ver", ns::ROSTER_VERSIONS);
+    let approval = Element::new("sub", ns::PRE_APPROVAL);
+    let all = [management, caps::of_server(service), versions, approval];
+    all.into_iter().chain(csi::feature(&service.local()))
+}
+
+/// The stream error of a node without quorum. It makes the client try another node.
+pub(crate) fn cut_off() -> StreamError {
+    let error = StreamError::new(StreamCondition::ResourceConstraint);
+    error.with_text("this node has lost contact with its cluster")
+}
+
+/// Fails a step with `connection-timeout` if it misses the deadline.
+pub(crate) async fn within<T>(
+    deadline: Instant,
+    step: impl Future<Output = Result<T, Stop>>,
+) -> Result<T, Stop> {
+    timeout_at(deadline, step).await.unwrap_or_else(|_| {
+        let error = StreamError::new(StreamCondition::ConnectionTimeout);
+        Err(error.with_text("the login takes too long").into())
+    })
+}

@@ -1,0 +1,110 @@
+//! The transport of a client connection: TCP, TLS or WebSocket.
+//!
+//! Buffers exist only during a read or write, so that an idle client uses little memory.
+
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use bytes::Bytes;
+use hearth_xml::Transport;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::sync::mpsc;
+use tokio_rustls::server::TlsStream;
+
+/// The size of the read buffer, in bytes.
+const READ: usize = 4096;
+
+/// The channels of a WebSocket, whose HTTP connection is owned by another thread.
+#[derive(Debug)]
+pub struct Messages {
+    pub incoming: mpsc::Receiver<Bytes>,
+    pub outgoing: mpsc::Sender<String>,
+}
+
+pub enum Wire {
+    Tcp(TcpStream),
+    Tls(Box<TlsStream<TcpStream>>),
+    WebSocket(Messages),
+    /// TLS has failed, or is being negotiated.
+    Closed,
+}
+
+impl Wire {
+    pub fn transport(&self) -> Transport {
+        match self {
+            Self::Tcp(_) | Self::Tls(_) | Self::Closed => Transport::Tcp,
+            Self::WebSocket(_) => Transport::WebSocket,
+        }
+    }
+
+    /// The next bytes or WebSocket message, or `None` at the end of input. Cancel safe.
+    pub async fn read(&mut self) -> io::Result<Option<Bytes>> {
+        match self {
+            Self::Tcp(socket) => read(socket).await,
+            Self::Tls(socket) => read(socket.as_mut()).await,
+            Self::WebSocket(messages) => Ok(messages.incoming.recv().await),
+            Self::Closed => Ok(None),
+        }
+    }
+
+    /// Writes `text` from the offset `written` and advances that offset, so that the write can
+    /// continue after it was cancelled.
+    pub async fn write(&mut self, text: &mut String, written: &mut usize) -> io::Result<()> {
+        match self {
+            Self::Tcp(socket) => write(socket, text, written).await,
+            Self::Tls(socket) => write(socket.as_mut(), text, written).await,
+            Self::WebSocket(messages) => {
+                let gone = |_| io::Error::from(io::ErrorKind::BrokenPipe);
+                let permit = messages.outgoing.reserve().await.map_err(gone)?;
+                permit.send(std::mem::take(text));
+                Ok(())
+            }
+            Self::Closed => Err(io::ErrorKind::BrokenPipe.into()),
+        }
+    }
+
+    /// Shuts down the write side, ignoring errors.
+    pub async fn shutdown(&mut self) {
+        let _ = match self {
+            Self::Tcp(socket) => socket.shutdown().await,
+            Self::Tls(socket) => socket.shutdown().await,
+            Self::WebSocket(_) | Self::Closed => Ok(()),
+        };
+    }
+}
+
+async fn read(socket: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Bytes>> {
+    std::future::poll_fn(|cx| poll_read(Pin::new(socket), cx)).await
+}
+
+/// The buffer lives on the stack: a future that waits for bytes does not hold one.
+fn poll_read(
+    socket: Pin<&mut impl AsyncRead>,
+    cx: &mut Context,
+) -> Poll<io::Result<Option<Bytes>>> {
+    let mut buffer = [0; READ];
+    let mut buffer = ReadBuf::new(&mut buffer);
+    ready!(socket.poll_read(cx, &mut buffer))?;
+    let read = buffer.filled();
+    Poll::Ready(Ok((!read.is_empty()).then(|| Bytes::copy_from_slice(read))))
+}
+
+async fn write(
+    socket: &mut (impl AsyncWrite + Unpin),
+    text: &str,
+    written: &mut usize,
+) -> io::Result<()> {
+    while let Some(rest) = text
+        .as_bytes()
+        .get(*written..)
+        .filter(|rest| !rest.is_empty())
+    {
+        match socket.write(rest).await? {
+            0 => return Err(io::ErrorKind::WriteZero.into()),
+            count => *written += count,
+        }
+    }
+    socket.flush().await
+}

@@ -1,0 +1,296 @@
+//! Client state indication (CSI, XEP-0352): defers unimportant stanzas while a client is inactive.
+//!
+//! Presence, chat states and PEP events are queued, keeping only the newest per sender and topic.
+//! Any other stanza is sent immediately and flushes the queue first, which preserves order.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::jid::Jid;
+use hearth_service::properties;
+use hearth_state::State;
+use hearth_xml::ns;
+use hearth_xml::{Element, Limits, StanzaText};
+use tokio::time::{Instant, sleep_until};
+
+use super::delivery::outbox::Outgoing;
+
+/// Hard limit on queued stanzas, regardless of the configured capacity.
+const STANZAS_MAX: usize = 1000;
+/// Hard limit on queued bytes.
+const BYTES_MAX: usize = 512 << 10;
+
+/// The stream feature, advertised before resource binding.
+pub fn feature(state: &State) -> Option<Element> {
+    let is_on = properties::CSI_ENABLED.get(state);
+    is_on.then(|| Element::new("csi", ns::CLIENT_STATE))
+}
+
+/// Sleeps until the queue is due to be flushed, or forever if there is no deadline.
+pub async fn until(due: Option<Instant>) {
+    match due {
+        Some(due) => Box::pin(sleep_until(due)).await, // boxed, because idle sessions must be small
+        None => std::future::pending().await,
+    }
+}
+
+/// The deferred stanzas of an inactive client, oldest first.
+#[derive(Debug)]
+pub struct Held {
+    capacity: usize,
+    longest: Duration,
+    due: Option<Instant>,
+    stanzas: BTreeMap<u64, (Arc<str>, Outgoing)>,
+    /// The position in `stanzas` of each deduplication key.
+    places: HashMap<Arc<str>, u64>,
+    next: u64,
+    bytes: usize,
+}
+
+impl Held {
+    pub fn new(state: &State) -> Self {
+        let capacity = usize::try_from(properties::CSI_CAPACITY.get(state));
+        Self {
+            capacity: capacity.unwrap_or(usize::MAX).min(STANZAS_MAX),
+            longest: Duration::from_millis(properties::CSI_MAX_DELAY.get(state).into()),
+            due: None,
+            stanzas: BTreeMap::new(),
+            places: HashMap::new(),
+            next: 0,
+            bytes: 0,
+        }
+    }
+
+    /// When the queue must be flushed at the latest.
+    pub fn due(&self) -> Option<Instant> {
+        self.due
+    }
+
+    /// Defers a stanza for the client `own`, or returns it if it must be sent immediately.
+    pub fn hold(&mut self, own: &Jid, one: Outgoing) -> Result<(), Outgoing> {
+        // Archived messages are acknowledged by position, so they cannot be deferred.
+        let subject = Some(&one.stanza).filter(|_| !one.is_archived);
+        let subject = subject.and_then(|stanza| stanza.subject(subject_of));
+        let Some(subject) = subject.filter(|subject| !is_about(subject, own)).cloned() else {
+            return Err(one);
+        };
+        self.forget(&subject);
+        let size = one.stanza.size();
+        if self.stanzas.len() >= self.capacity || self.bytes + size > BYTES_MAX {
+            return Err(one);
+        }
+        self.due
+            .get_or_insert_with(|| Instant::now() + self.longest);
+        self.bytes += size;
+        self.places.insert(Arc::clone(&subject), self.next);
+        self.stanzas.insert(self.next, (subject, one));
+        self.next += 1;
+        Ok(())
+    }
+
+    /// Drops the queued stanza with this key, which is superseded.
+    fn forget(&mut self, subject: &str) {
+        let old = self.places.remove(subject);
+        if let Some((_, old)) = old.and_then(|place| self.stanzas.remove(&place)) {
+            self.bytes -= old.stanza.size();
+        }
+    }
+
+    pub fn take(&mut self) -> Vec<Outgoing> {
+        (self.due, self.bytes) = (None, 0);
+        self.places.clear();
+        let stanzas = std::mem::take(&mut self.stanzas);
+        stanzas.into_values().map(|(_, one)| one).collect()
+    }
+}
+
+/// Whether the stanza comes from the client itself or its own account. Those are never deferred.
+fn is_about(subject: &str, own: &Jid) -> bool {
+    let from = subject.split('\n').next().unwrap_or_default();
+    from == own.to_string() || from == own.bare.as_str()
+}
+
+/// The deduplication key of a stanza: its sender and topic. A newer stanza with the same key
+/// replaces it. `None` if it must be sent immediately.
+fn subject_of(stanza: &StanzaText) -> Option<Arc<str>> {
+    let text = stanza.as_str();
+    if text.starts_with("<iq") || text.contains("<body") {
+        return None;
+    }
+    let document = stanza.to_document();
+    let stanza = Element::parse(document.as_bytes(), &Limits::stored(&document)).ok()?;
+    let subject = match stanza.name() {
+        "presence" => presence(&stanza),
+        "message" => message(&stanza),
+        _ => None,
+    };
+    subject.map(Into::into)
+}
+
+fn from(stanza: &Element) -> &str {
+    stanza.attr("from").unwrap_or_default()
+}
+
+fn presence(stanza: &Element) -> Option<String> {
+    if !matches!(stanza.attr("type"), None | Some("unavailable")) {
+        return None; // a subscription stanza, or an error
+    }
+    // MUC self-presence, or the room's destruction.
+    let is_own = |one: &Element| one.name() == "destroy" || one.attr("code") == Some("110");
+    let room = stanza.child("x", ns::MUC_USER);
+    let is_own = room.is_some_and(|x| x.children().any(is_own));
+    (!is_own).then(|| format!("{}\npresence", from(stanza)))
+}
+
+fn message(stanza: &Element) -> Option<String> {
+    if stanza.attr("type") == Some("error") {
+        return None;
+    }
+    if let Some(event) = stanza.child("event", ns::PUBSUB_EVENT) {
+        return personal_event(from(stanza), event);
+    }
+    let copy = stanza.children().find(|one| one.namespace() == ns::CARBONS);
+    if let Some(forwarded) = copy.and_then(|copy| copy.child("forwarded", ns::FORWARD)) {
+        let copied = forwarded.child("message", ns::CLIENT)?;
+        let to = copied.attr("to").unwrap_or_default();
+        return message(copied).map(|subject| format!("{subject} to {to}"));
+    }
+    let is_state = |one: &Element| one.namespace() == ns::CHAT_STATES;
+    let says_nothing = |one: &Element| match one.namespace() {
+        ns::CHAT_STATES | ns::HINTS | ns::DELAY | ns::STANZA_ID | ns::OCCUPANT_ID => true,
+        ns::CLIENT => one.name() == "thread",
+        _ => false,
+    };
+    let is_passing = stanza.children().any(is_state) && stanza.children().all(says_nothing);
+    is_passing.then(|| format!("{}\nstate", from(stanza)))
+}
+
+/// The key of a PEP event (XEP-0163). Events from a PubSub service were explicitly subscribed to,
+/// so they are not deferred.
+fn personal_event(from: &str, event: &Element) -> Option<String> {
+    let news = event.children().next()?;
+    if !from.contains('@') || news.name() == "subscription" {
+        return None;
+    }
+    let node = news.attr("node").unwrap_or_default();
+    let ids = news.children().filter_map(|item| item.attr("id"));
+    let ids: Vec<&str> = ids.collect();
+    let kind = if ids.is_empty() { news.name() } else { "items" };
+    Some(format!("{from}\n{kind} {node} {}", ids.join(" ")))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_state::testing::empty;
+
+    use super::*;
+
+    const MUC: &str = "xmlns='http://jabber.org/protocol/muc#user'";
+    const EVENT: &str = "xmlns='http://jabber.org/protocol/pubsub#event'";
+    const TYPING: &str = "<composing xmlns='http://jabber.org/protocol/chatstates'/>";
+
+    fn outgoing(text: &str) -> Outgoing {
+        Outgoing::new(Arc::new(StanzaText::of_node(text.to_owned())))
+    }
+
+    fn own() -> Jid {
+        Jid::parse("ann@example.org/phone").unwrap()
+    }
+
+    fn held(texts: &[&str]) -> Vec<String> {
+        let mut held = Held::new(&empty());
+        for text in texts {
+            held.hold(&own(), outgoing(text)).unwrap();
+        }
+        let all = held.take().into_iter();
+        all.map(|one| one.stanza.as_str().to_owned()).collect()
+    }
+
+    #[test]
+    fn the_newest_of_each_kind_waits_in_its_order() {
+        let presence = |who: &str, id| format!("<presence from='{who}' id='{id}'/>");
+        let item = |node: &str, id, version| {
+            let item =
+                format!("<items node='{node}'><item id='{id}'><a>{version}</a></item></items>");
+            format!("<message from='bob@example.org'><event {EVENT}>{item}</event></message>")
+        };
+        let typing = format!("<message from='bob@example.org/pc'>{TYPING}</message>");
+        let (bob, room) = ("bob@example.org/pc", "tea@conference.example.org/Cid");
+        let all = [
+            presence(bob, 1),
+            presence(room, 2),
+            item("mood", "x", 1),
+            item("mood", "y", 1),
+            typing.clone(),
+            item("mood", "x", 2),
+            presence(bob, 3),
+        ];
+        let left = held(&all.each_ref().map(String::as_str));
+        assert_eq!(left, [1, 3, 4, 5, 6].map(|at: usize| all[at].clone()));
+    }
+
+    #[test]
+    fn what_matters_goes_at_once() {
+        let own_event = format!(
+            "<message from='ann@example.org'><event {EVENT}><items node='a'/></event></message>"
+        );
+        let of_service = format!(
+            "<message from='pubsub.example.org'><event {EVENT}><items node='a'/></event></message>"
+        );
+        for text in [
+            "<message from='bob@example.org/pc'><body>hi</body></message>",
+            "<message from='tea@conference.example.org'><subject>x</subject></message>",
+            "<message from='bob@example.org/pc' type='error'/>",
+            "<iq from='bob@example.org/pc' type='get' id='1'/>",
+            "<presence from='bob@example.org' type='subscribe'/>",
+            "<presence from='ann@example.org/phone'/>",
+            &format!(
+                "<presence from='t@c/A' type='unavailable'><x {MUC}><status code='110'/></x></presence>"
+            ),
+            &format!(
+                "<presence from='t@c/A' type='unavailable'><x {MUC}><destroy/></x></presence>"
+            ),
+            &own_event,
+            &of_service,
+        ] {
+            let mut held = Held::new(&empty());
+            assert!(held.hold(&own(), outgoing(text)).is_err(), "{text}");
+        }
+        let archived = Outgoing {
+            is_archived: true,
+            ..outgoing(&format!(
+                "<message from='bob@example.org/pc'>{TYPING}</message>"
+            ))
+        };
+        assert!(Held::new(&empty()).hold(&own(), archived).is_err());
+    }
+
+    #[test]
+    fn copies_of_chat_states_wait_and_those_of_texts_do_not() {
+        let copy = |content: &str| {
+            let message = format!(
+                "<message xmlns='jabber:client' from='bob@example.org/pc' to='ann@example.org/pad'>{content}</message>"
+            );
+            let forwarded = format!("<forwarded xmlns='urn:xmpp:forward:0'>{message}</forwarded>");
+            format!(
+                "<message from='ann@example.org'><received xmlns='urn:xmpp:carbons:2'>{forwarded}</received></message>"
+            )
+        };
+        assert_eq!(held(&[&copy(TYPING), &copy(TYPING)]).len(), 1);
+        let text = copy("<body>hi</body>");
+        assert!(Held::new(&empty()).hold(&own(), outgoing(&text)).is_err());
+    }
+
+    #[test]
+    fn no_more_waits_than_there_is_room_for() {
+        let mut held = Held::new(&empty());
+        let presence = |n: usize| outgoing(&format!("<presence from='p{n}@example.org/x'/>"));
+        let waits = (0..STANZAS_MAX + 1).take_while(|n| held.hold(&own(), presence(*n)).is_ok());
+        let waits = waits.count();
+        assert!(waits > 0 && waits <= STANZAS_MAX);
+        assert_eq!(held.take().len(), waits);
+        assert!(held.due().is_none());
+    }
+}

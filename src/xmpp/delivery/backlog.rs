@@ -1,0 +1,138 @@
+//! The ordered queue of items that are waiting to be written to a client.
+//!
+//! A client that joins a room may receive thousands of stanzas, and stream management retains each
+//! one until it is acknowledged. So lists are written incrementally, as the client acknowledges.
+
+use std::collections::VecDeque;
+
+use super::outbox::{Item, Outgoing};
+use crate::pubsub::Notification;
+
+/// How many archived messages are read at a time.
+const PAGE: usize = 50;
+
+/// The next unit to write.
+pub enum Part {
+    Stanza(Outgoing),
+    /// See [`Item::History`].
+    History(Vec<u64>),
+    /// See [`Item::Waited`].
+    Waited(Vec<u64>),
+    Notification(Notification),
+}
+
+#[derive(Default)]
+pub struct Backlog(VecDeque<Item>);
+
+impl Backlog {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Appends items to the queue.
+    pub fn add(&mut self, mut items: VecDeque<Item>) {
+        match self.0.is_empty() {
+            true => self.0 = items,
+            false => self.0.append(&mut items),
+        }
+    }
+
+    /// Prepends stanzas to the queue.
+    pub fn add_first(&mut self, stanzas: Vec<Outgoing>) {
+        if !stanzas.is_empty() {
+            self.0.push_front(Item::List(Box::new(stanzas.into_iter())));
+        }
+    }
+
+    /// Removes and returns all items.
+    pub fn take(&mut self) -> VecDeque<Item> {
+        std::mem::take(&mut self.0)
+    }
+
+    /// The next part. Everything but single stanzas waits until the client has room for more.
+    pub fn next(&mut self, has_room: bool) -> Option<Part> {
+        loop {
+            let Some(first) = self.0.front_mut() else {
+                self.0 = VecDeque::new(); // frees the buffer of an idle client
+                return None;
+            };
+            let part = match first {
+                Item::Stanza(_) => None,
+                _ if !has_room => return None,
+                Item::List(list) => list.next().map(Part::Stanza),
+                Item::History(messages) => page(messages).map(Part::History),
+                Item::Waited(messages) => page(messages).map(Part::Waited),
+                Item::Notification(_) => None,
+            };
+            if part.is_some() {
+                return part;
+            }
+            match self.0.pop_front() {
+                Some(Item::Stanza(one)) => return Some(Part::Stanza(one)),
+                Some(Item::Notification(one)) => return Some(Part::Notification(one)),
+                _ => {} // an exhausted list
+            }
+        }
+    }
+}
+
+fn page(messages: &mut Vec<u64>) -> Option<Vec<u64>> {
+    let rest = messages.split_off(messages.len().min(PAGE));
+    Some(std::mem::replace(messages, rest)).filter(|page| !page.is_empty())
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use hearth_xml::ns;
+    use hearth_xml::{Element, StanzaText};
+
+    use super::*;
+    use crate::sm::StreamManagement;
+
+    fn stanza(number: usize) -> Outgoing {
+        let presence = Element::new("presence", ns::CLIENT).with_attr("id", number.to_string());
+        Outgoing::new(StanzaText::new(presence).into())
+    }
+
+    #[test]
+    fn a_list_of_any_length_reaches_a_client_that_acknowledges() {
+        const COUNT: usize = 10_000;
+        let mut backlog = Backlog::default();
+        let list = Item::List(Box::new((0..COUNT).map(stanza)));
+        backlog.add(VecDeque::from([list, Item::Stanza(stanza(COUNT))]));
+        let enable = Element::new("enable", ns::SM);
+        let mut management = StreamManagement::enable(&enable, 0);
+        let mut written = Vec::new();
+        while !backlog.is_empty() {
+            let before = written.len();
+            while let Some(Part::Stanza(one)) = backlog.next(management.has_room()) {
+                written.push(one.stanza.as_str().to_owned());
+                management.sent(one).unwrap();
+            }
+            assert!(written.len() > before, "nothing more is written");
+            let received = u32::try_from(written.len()).unwrap();
+            management.acknowledge(received).unwrap();
+        }
+        let all = (0..=COUNT).map(|number| stanza(number).stanza.as_str().to_owned());
+        assert!(all.eq(written));
+    }
+
+    #[test]
+    fn messages_from_the_archive_are_read_in_pages() {
+        let mut backlog = Backlog::default();
+        let all: Vec<u64> = (0..PAGE as u64 + 1).collect();
+        backlog.add(VecDeque::from([
+            Item::Waited(all.clone()),
+            Item::History(vec![7]),
+        ]));
+        assert!(backlog.next(false).is_none());
+        let mut read = Vec::new();
+        while let Some(Part::Waited(page)) = backlog.next(true) {
+            assert!(page.len() <= PAGE);
+            read.extend(page);
+        }
+        assert_eq!(read, all);
+        assert!(backlog.next(true).is_none() && backlog.is_empty());
+    }
+}

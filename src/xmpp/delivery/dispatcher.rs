@@ -1,0 +1,208 @@
+//! Dispatches state machine events to the clients on this node, in log order.
+//!
+//! It never waits for a client, because the node cannot apply entries while the dispatcher is
+//! blocked.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use hearth_service::{Update, Updates};
+use hearth_state::sessions::{EndReason, Session};
+use hearth_state::{Event, State};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
+
+use super::outbox::Outgoing;
+use crate::muc::InRoom;
+use crate::presence;
+use crate::presence::Transition;
+use crate::roster::PushId;
+use crate::server::Server;
+
+/// Dispatches events until the node stops.
+pub async fn run(server: Arc<Server>, mut updates: Updates) {
+    let state = server.service.local();
+    server
+        .interests
+        .lock()
+        .set_next(state.pubsub.payloads().end);
+    server.set_told(state.index);
+    let mut before = state;
+    while let Some(update) = updates.recv().await {
+        match update {
+            Update::Applied { events, state } => {
+                server.tell_all(&before, &state, &events);
+                server
+                    .interests
+                    .lock()
+                    .set_next(state.pubsub.payloads().end);
+                server.set_told(state.index);
+                before = state;
+            }
+            Update::Replaced(state) => {
+                tracing::warn!(
+                    "this node installed a snapshot, so its XMPP clients must reconnect"
+                );
+                let error = StreamError::new(StreamCondition::Reset);
+                server
+                    .clients
+                    .end_all(&error.with_text("the server has missed events"));
+                server.interests.lock().clear();
+                server.set_told(state.index);
+                before = state;
+            }
+        }
+    }
+}
+
+impl Server {
+    fn tell_all(&self, before: &State, state: &State, events: &[(u64, Event)]) {
+        for (at, (index, event)) in events.iter().enumerate() {
+            let id = PushId { index: *index, at };
+            self.tell(state, event, id, &events[at + 1..]);
+            self.apply_privacy_lists(
+                Transition {
+                    before,
+                    after: state,
+                },
+                event,
+            );
+        }
+    }
+
+    fn tell(&self, state: &State, event: &Event, id: PushId, later: &[(u64, Event)]) {
+        match event {
+            Event::SessionReplaced(session) => {
+                if let Some(client) = self.client_here(session) {
+                    client.is_replaced.store(true, Ordering::Relaxed);
+                    client.outbox.end(StreamCondition::Conflict);
+                }
+            }
+            Event::SessionMoved { before, session } => self.relocate(before, session),
+            Event::SessionEnded { session, reason } => {
+                self.end(session, *reason);
+                self.unlist_client(session);
+                let unavailable = presence::unavailable(&session.jid);
+                self.hide(&session.jid, &unavailable);
+                if session.presence.available {
+                    self.tell_presence(state, session, unavailable);
+                }
+            }
+            Event::PresenceChanged { before, session }
+                if before.presence.available || session.presence.available =>
+            {
+                let presence = presence::write(state, session);
+                if !session.presence.available {
+                    self.hide(&session.jid, &presence);
+                }
+                match (before.presence.available, session.presence.available) {
+                    (false, true) => self.list_client(state, session),
+                    (true, false) => self.unlist_client(session),
+                    _ => {}
+                }
+                self.tell_presence(state, final_form(state, session, later), presence);
+            }
+            Event::RosterChanged {
+                owner,
+                contact,
+                had,
+            } => {
+                self.push_contact(state, owner, contact, id, later);
+                self.tell_contact(state, owner, contact, *had);
+            }
+            Event::Subscription {
+                from,
+                to,
+                stanza,
+                children,
+            } => self.tell_subscription(state, (from, to), *stanza, children.as_deref()),
+            Event::Regrouped(regrouping) => self.tell_regrouping(state, regrouping, id),
+            Event::BlocksChanged {
+                owner,
+                blocked,
+                unblocked,
+            } => self.tell_blocks(state, owner, (blocked, unblocked), id),
+            Event::PrivacyChanged { owner, edited } => {
+                self.push_privacy_lists(state, owner, edited, id)
+            }
+            Event::Message(sent) => self.deliver_message(state, sent),
+            Event::MessagesWaited { session, messages } => self.deliver_waited(session, messages),
+            Event::MessageRefused {
+                session,
+                message,
+                refusal,
+            } => self.return_message(session, message, refusal),
+            Event::Room {
+                address,
+                room,
+                event,
+                cause,
+            } => {
+                let at = InRoom {
+                    state,
+                    address,
+                    room,
+                    cause,
+                    later: &later[..later.partition_point(|(index, _)| *index == id.index)],
+                };
+                self.tell_room(&at, event);
+            }
+            Event::PubSub(notice) => self.tell_node(state, notice, id, later),
+            Event::VcardChanged(user) => self.tell_vcard(state, user, id, later),
+            Event::AvatarChanged(user) => self.tell_avatar(state, user),
+            Event::Broadcast { subject, text } => self.broadcast(subject.as_deref(), text),
+            _ => {}
+        }
+    }
+
+    fn end(&self, session: &Arc<Session>, reason: EndReason) {
+        let Some(client) = self.client_here(session) else {
+            return;
+        };
+        let _ = client.ended.set(Arc::clone(session)); // a session ends only once
+        client.outbox.end(match reason {
+            EndReason::NotAuthorized => StreamCondition::NotAuthorized,
+            EndReason::Conflict => StreamCondition::Conflict,
+            EndReason::Closed | EndReason::NodeGone => StreamCondition::Reset,
+        });
+    }
+
+    /// A headline message from the server to its clients.
+    pub fn announcement(&self, subject: Option<&str>, text: &str) -> Outgoing {
+        let subject = subject.map(|text| Element::new("subject", ns::CLIENT).with_text(text));
+        let message = Element::new("message", ns::CLIENT)
+            .with_attr("from", self.service.domain().as_str())
+            .with_attr("type", "headline")
+            .with_children(subject)
+            .with_child(Element::new("body", ns::CLIENT).with_text(text));
+        Outgoing::new(Arc::new(StanzaText::new(message)))
+    }
+
+    /// Sends an announcement to every session, available or not.
+    fn broadcast(&self, subject: Option<&str>, text: &str) {
+        let outgoing = self.announcement(subject, text);
+        let all = self.clients.all().into_iter();
+        for client in all.filter(|one| one.is_here.load(Ordering::Relaxed)) {
+            client.outbox.push(outgoing.clone());
+        }
+    }
+}
+
+/// A session as it is at the end of the batch, or as it was when it ended. All its presence in the batch
+/// then passes the same privacy list, so nobody sees it arrive without seeing it leave.
+fn final_form<'s>(
+    state: &'s State,
+    session: &'s Session,
+    later: &'s [(u64, Event)],
+) -> &'s Session {
+    let ended = || {
+        later.iter().find_map(|(_, event)| match event {
+            Event::SessionEnded { session: ended, .. } if ended.serial == session.serial => {
+                Some(ended)
+            }
+            _ => None,
+        })
+    };
+    let last = state.sessions.latest(session).or_else(ended);
+    last.map_or(session, |last| last)
+}

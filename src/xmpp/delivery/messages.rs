@@ -1,0 +1,216 @@
+//! Handles messages from clients (RFC 6121 §5).
+//!
+//! Messages with content go through the Raft log, so they are on disk on a quorum before they count
+//! as accepted. Chat states are sent straight to the recipient's node and may be lost.
+
+use hearth_base::jid::Jid;
+use hearth_state::messages::{Handling, NewMessage};
+use hearth_state::sessions::{copied, permitted, recipients};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::outbox::Outgoing;
+use crate::blocking::check_recipient;
+use crate::carbons::{Direction, copy};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// How a message is handled.
+pub enum Fate {
+    /// It must be proposed to the log.
+    Logged(NewMessage),
+    /// It has been handled. Holds the response to the client, if any.
+    Done(Option<Element>),
+}
+
+impl Session {
+    /// Handles a message, which is the `number`th stanza of the session.
+    pub fn message(&self, mut stanza: Element, to: Option<Jid>, number: u64) -> Fate {
+        let to = match to {
+            Some(to) => to,
+            None if stanza.attr("to").is_none() => Jid::from(self.jid.bare.clone()),
+            None => return refuse(&stanza, StanzaCondition::JidMalformed),
+        };
+        if to.domain() != self.service().domain().as_str() {
+            return refuse(&stanza, StanzaCondition::RemoteServerNotFound);
+        }
+        if stanza.attr("type") != Some("error")
+            && let Err(error) = check_recipient(self, &to)
+        {
+            return Fate::Done(error.answer(&stanza));
+        }
+        remove_forged(&mut stanza, &self.jid);
+        if has_to_be_stored(&stanza) {
+            let handling = handling(&stanza);
+            stanza.remove_attr("from");
+            let stanza = StanzaText::new(stanza);
+            return Fate::Logged(NewMessage {
+                number,
+                to,
+                stanza: stanza.as_str().into(),
+                handling,
+                room: None,
+            });
+        }
+        self.send_directly(&stanza, to)
+    }
+
+    /// Turns a message that exceeds the budget of a log entry into an error for its sender.
+    pub fn within_budget(&self, fate: Fate) -> Fate {
+        let Fate::Logged(message) = &fate else {
+            return fate;
+        };
+        let Err(error) = self.service().check_message(&self.jid, message) else {
+            return fate;
+        };
+        let (from, to) = (self.jid.to_string(), message.to.to_string());
+        let text = StanzaText::archived(&message.stanza, &from, Some(&to), &[]).to_document();
+        let stanza = Element::stored(&text).ok();
+        Fate::Done(stanza.and_then(|stanza| StanzaError::from(error).answer(&stanza)))
+    }
+
+    /// Sends a message to the recipient's current sessions, bypassing the log.
+    fn send_directly(&self, stanza: &Element, addressee: Jid) -> Fate {
+        let (state, to) = (self.service().local(), &addressee);
+        let user = to.node().unwrap_or_default();
+        let sessions: Vec<_> = state.sessions.of(user).cloned().collect();
+        let kind = stanza.attr("type").unwrap_or_default();
+        let found = recipients(&sessions, to, is_of_conversation(stanza));
+        let found =
+            found.filter(|_| kind != "groupchat" && kind != "error" || to.resource.is_some());
+        let filter = state.privacy_filter(&to.bare, &self.jid);
+        let targets = found.filter(|found| !found.is_empty()).and_then(|found| {
+            let copied = copied(&sessions, &self.jid, &found);
+            permitted(&filter, found, copied)
+        });
+        let Some((found, copied)) = targets else {
+            // These messages can be dropped if the recipient is offline, but a `groupchat` message
+            // must be bounced.
+            return match kind {
+                "groupchat" => refuse(stanza, StanzaCondition::ServiceUnavailable),
+                _ => Fate::Done(None),
+            };
+        };
+        let stanza = stanza
+            .clone()
+            .with_attr("from", self.jid.to_string())
+            .with_attr("to", to.to_string());
+        let outgoing = Outgoing::new(StanzaText::addressed(&stanza).into());
+        self.server.deliver(&found, &outgoing);
+        if is_of_conversation(&stanza) && !is_private(&stanza) {
+            let of_sender = self.server.copied_of_sender(&state, &self.jid, &addressee);
+            let direction = Direction::to_recipient(&self.jid, &addressee);
+            let kind = stanza.attr("type");
+            for (direction, sessions) in [(direction, copied), (Direction::Sent, of_sender)] {
+                if let Some(copy) = copy(direction, &sessions, kind, &outgoing.stanza) {
+                    self.server.deliver(&sessions, &copy);
+                }
+            }
+        }
+        Fate::Done(None)
+    }
+}
+
+fn refuse(stanza: &Element, condition: StanzaCondition) -> Fate {
+    Fate::Done(StanzaError::new(condition).answer(stanza))
+}
+
+/// Removes elements that only the server may add. A client may add a `<delay/>` in its own name.
+pub fn remove_forged(stanza: &mut Element, sender: &Jid) {
+    let domain = sender.domain();
+    let is_of_server = |by: Option<&str>| {
+        let by = by.and_then(|by| Jid::parse(by).ok());
+        by.is_none_or(|by| by.domain() == domain || by.domain().ends_with(&format!(".{domain}")))
+    };
+    let is_own = |by: Option<&str>| {
+        by.is_none_or(|by| Jid::parse(by).is_ok_and(|by| by.bare == sender.bare))
+    };
+    stanza.retain_children(|child| match child.namespace() {
+        ns::STANZA_ID if child.name() == "stanza-id" => !is_of_server(child.attr("by")),
+        ns::DELAY => is_own(child.attr("from")) || !is_of_server(child.attr("from")),
+        ns::CARBONS => child.name() == "private",
+        ns::ARCHIVE | ns::OCCUPANT_ID => false,
+        _ => true,
+    });
+}
+
+pub fn has_hint(stanza: &Element, name: &str) -> bool {
+    stanza.child(name, ns::HINTS).is_some()
+}
+
+/// Whether the message goes through the log, to a user or to a room.
+pub fn is_logged(stanza: &Element) -> bool {
+    if stanza.attr("type") != Some("groupchat") {
+        return has_to_be_stored(stanza);
+    }
+    has_body(stanza) || stanza.child("subject", ns::CLIENT).is_some() || is_worth_storing(stanza)
+}
+
+/// Whether a message to a user is stored, and queued while the user is offline.
+fn has_to_be_stored(stanza: &Element) -> bool {
+    let kind = stanza.attr("type").unwrap_or("normal");
+    let is_for_user = !matches!(kind, "groupchat" | "headline" | "error");
+    is_for_user && is_worth_storing(stanza)
+}
+
+/// Everything but chat states is stored, between users and in rooms, unless a hint says otherwise
+/// (XEP-0160 §3, XEP-0334).
+pub fn is_worth_storing(stanza: &Element) -> bool {
+    !has_hint(stanza, "no-store")
+        && (has_hint(stanza, "store") || !(is_chat_state(stanza) || is_message_event(stanza)))
+}
+
+/// Whether the message is only a legacy event such as "displayed" (XEP-0022). Like a chat state, it is
+/// dropped without an error if its recipient has left (RFC 6121 §8.5.3.2.1).
+fn is_message_event(stanza: &Element) -> bool {
+    let is_event = |child: &Element| child.is("x", ns::MESSAGE_EVENTS);
+    stanza.children().any(is_event)
+        && stanza
+            .children()
+            .all(|child| is_event(child) || accompanies_chat_state(child))
+}
+
+/// Whether the message contains only a chat state, such as "composing".
+pub fn is_chat_state(stanza: &Element) -> bool {
+    stanza.children().all(accompanies_chat_state)
+}
+
+/// Whether the element is a chat state, or metadata that has no content of its own.
+fn accompanies_chat_state(child: &Element) -> bool {
+    match child.namespace() {
+        ns::CHAT_STATES | ns::HINTS | ns::STANZA_ID | ns::CARBONS | ns::DELAY => true,
+        ns::CLIENT => child.name() == "thread",
+        _ => false,
+    }
+}
+
+/// Whether the message is part of a conversation. Some clients send receipts, markers and the like
+/// without a type (XEP-0280 §6.1).
+fn is_of_conversation(stanza: &Element) -> bool {
+    let belongs = |child: &Element| {
+        let namespace = child.namespace();
+        [ns::CHAT_STATES, ns::RECEIPTS, ns::MARKERS, ns::REACTIONS].contains(&namespace)
+    };
+    match stanza.attr("type") {
+        Some("chat") => true,
+        None | Some("normal") => !has_body(stanza) && stanza.children().any(belongs),
+        _ => false,
+    }
+}
+
+fn has_body(stanza: &Element) -> bool {
+    stanza.child("body", ns::CLIENT).is_some()
+}
+
+fn is_private(stanza: &Element) -> bool {
+    has_hint(stanza, "no-copy") || stanza.child("private", ns::CARBONS).is_some()
+}
+
+pub fn handling(stanza: &Element) -> Handling {
+    Handling {
+        is_chat: is_of_conversation(stanza),
+        has_body: has_body(stanza),
+        is_transient: has_hint(stanza, "no-permanent-store"),
+        is_private: is_private(stanza),
+    }
+}

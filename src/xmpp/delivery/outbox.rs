@@ -1,0 +1,519 @@
+//! The bounded outgoing queue of one client.
+//!
+//! Pushing never blocks. A client that does not read loses its session instead of exhausting the
+//! server's memory.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures_util::task::AtomicWaker;
+use hearth_base::telemetry::metrics;
+use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+use crate::connection::Resumption;
+use crate::connection::channel::Stop;
+use crate::pubsub::Notification;
+use crate::session::fairness::Turns;
+
+/// The limits of one client's queue.
+const STANZAS: usize = 1000;
+const BYTES: usize = 1 << 20;
+/// The maximum number of queued lists.
+const LISTS: usize = 100;
+/// How many stanzas of a list are written at a time.
+const PART: usize = 100;
+/// After PubSub events are sent, further ones are coalesced for this long.
+const EVENT_PAUSE: Duration = Duration::from_millis(20);
+/// Coalescing ends early once the events fill a TLS record.
+const EVENT_BYTES: usize = 16 << 10;
+
+/// An outgoing stanza, serialized once and shared by all its recipients.
+#[derive(Clone, Debug)]
+pub struct Outgoing {
+    pub stanza: Arc<StanzaText>,
+    /// Whether the client's full JID is inserted as `to`.
+    pub is_addressed: bool,
+    /// Whether it is an archived message that the client must acknowledge.
+    pub is_archived: bool,
+}
+
+impl Outgoing {
+    /// A stanza that is sent unchanged.
+    pub fn new(stanza: Arc<StanzaText>) -> Self {
+        Self {
+            stanza,
+            is_addressed: false,
+            is_archived: false,
+        }
+    }
+
+    /// A stanza that is sent to the full JID of the client.
+    pub fn to_client(stanza: Arc<StanzaText>) -> Self {
+        Self {
+            is_addressed: true,
+            ..Self::new(stanza)
+        }
+    }
+
+    /// An archived message.
+    pub fn archived(stanza: Arc<StanzaText>) -> Self {
+        Self {
+            is_archived: true,
+            ..Self::new(stanza)
+        }
+    }
+}
+
+/// Addressed to the full JID of each recipient.
+impl From<Element> for Outgoing {
+    fn from(stanza: Element) -> Self {
+        Self::to_client(Arc::new(StanzaText::new(stanza)))
+    }
+}
+
+/// Stanzas that are generated lazily as the client reads, so their number is unbounded.
+pub type List = Box<dyn Iterator<Item = Outgoing> + Send>;
+
+/// An entry of the queue, as the connection task receives it.
+pub enum Item {
+    Stanza(Outgoing),
+    /// Stanzas that must not be interleaved with others.
+    List(List),
+    /// Room history, by archive id.
+    History(Vec<u64>),
+    /// Offline messages, by archive id.
+    Waited(Vec<u64>),
+    Notification(Notification),
+}
+
+/// Like [`List`], but of any kind of item.
+type Items = Box<dyn Iterator<Item = Item> + Send>;
+
+#[derive(Debug, Default)]
+pub struct Outbox {
+    waiting: Mutex<Waiting>,
+    /// Wakes the connection task.
+    waker: AtomicWaker,
+}
+
+#[derive(Default)]
+struct Waiting {
+    items: VecDeque<Item>,
+    bytes: usize,
+    /// The size of the largest stanza, in bytes.
+    largest: usize,
+    /// How many of the items are PubSub events.
+    events: usize,
+    /// The end of the coalescing window that the last events opened.
+    next_events: Option<Instant>,
+    lists: VecDeque<Items>,
+    /// When the next chunk of a list may be written.
+    turn: Option<Instant>,
+    end: Option<End>,
+    /// Whether the node is shutting down and the session has not noticed yet.
+    stops: bool,
+    /// Whether the queue has been drained for a handover to another node.
+    is_packed: bool,
+    resumption: Option<Box<Resumption>>,
+}
+
+/// Why a session ends on this node.
+enum End {
+    Error(StreamError),
+    /// Another node has taken it over.
+    Moved,
+}
+
+impl Outbox {
+    /// Queues a stanza. If the queue overflows, the session ends.
+    pub fn push(&self, outgoing: Outgoing) {
+        self.accept(outgoing);
+    }
+
+    /// Like [`Outbox::push`], but returns false if the session has been handed over to another
+    /// node.
+    pub fn accept(&self, outgoing: Outgoing) -> bool {
+        let mut waiting = self.lock();
+        if waiting.is_closed() {
+            return !waiting.is_packed;
+        }
+        waiting.add(outgoing);
+        drop(waiting);
+        self.waker.wake();
+        true
+    }
+
+    /// Queues a PubSub event. Events in quick succession are coalesced, because the socket write is
+    /// most of their cost.
+    pub fn push_event(&self, outgoing: Outgoing) {
+        let mut waiting = self.lock();
+        if waiting.is_closed() {
+            return;
+        }
+        waiting.events += 1;
+        waiting.add(outgoing);
+        // The first event has already woken the task.
+        let is_known = waiting.events > 1 && waiting.can_pause();
+        drop(waiting);
+        if !is_known {
+            self.waker.wake();
+        }
+    }
+
+    /// Sends many stanzas, as fast as the client reads them. Other stanzas may be interleaved.
+    pub fn push_all(&self, list: List) {
+        self.push_items(Box::new(list.map(Item::Stanza)));
+    }
+
+    /// Like [`Outbox::push_all`], for notifications.
+    pub fn push_notifications(&self, list: Box<dyn Iterator<Item = Notification> + Send>) {
+        self.push_items(Box::new(list.map(Item::Notification)));
+    }
+
+    fn push_items(&self, list: Items) {
+        let mut waiting = self.lock();
+        if waiting.is_closed() {
+            return;
+        }
+        waiting.lists.push_back(list);
+        if waiting.lists.len() > LISTS {
+            waiting.drop_client();
+        }
+        drop(waiting);
+        self.waker.wake();
+    }
+
+    /// Queues offline messages. They are read from the archive when they reach the front.
+    pub fn push_waited(&self, messages: Vec<u64>) {
+        self.push_item(Item::Waited(messages));
+    }
+
+    /// Queues room history.
+    pub fn push_history(&self, messages: Vec<u64>) {
+        self.push_item(Item::History(messages));
+    }
+
+    /// Queues many stanzas, to be sent without interleaving.
+    pub fn push_list(&self, list: List) {
+        self.push_item(Item::List(list));
+    }
+
+    /// Queues a notification. It is serialized when it reaches the front.
+    pub fn push_notification(&self, notification: Notification) {
+        self.push_item(Item::Notification(notification));
+    }
+
+    fn push_item(&self, item: Item) {
+        let mut waiting = self.lock();
+        if !waiting.is_closed() {
+            waiting.items.push_back(item);
+            if waiting.items.len() > STANZAS {
+                waiting.drop_client();
+            }
+        }
+        drop(waiting);
+        self.waker.wake();
+    }
+
+    /// Hands a new connection to a session that is being resumed. Returns it if the session has
+    /// ended or another resumption is pending.
+    pub fn resume(&self, resumption: Box<Resumption>) -> Result<(), Box<Resumption>> {
+        let mut waiting = self.lock();
+        if waiting.end.is_some() || waiting.resumption.is_some() {
+            return Err(resumption);
+        }
+        waiting.resumption = Some(resumption);
+        drop(waiting);
+        self.waker.wake();
+        Ok(())
+    }
+
+    /// Waits until the client resumes the session on a new connection.
+    pub async fn resumed(&self) -> Box<Resumption> {
+        std::future::poll_fn(|cx| self.poll(cx, || self.lock().resumption.take())).await
+    }
+
+    /// Ends the session and discards the queue. The first reason wins.
+    pub fn end(&self, error: impl Into<StreamError>) {
+        self.lock().end_with(error.into());
+        self.waker.wake();
+    }
+
+    /// Notifies the session that the node is shutting down.
+    pub fn stop(&self) {
+        self.lock().stops = true;
+        self.waker.wake();
+    }
+
+    /// Marks the session as moved to another node. The queue must still be handed over.
+    pub fn move_away(&self) {
+        self.lock().end.get_or_insert(End::Moved);
+        self.waker.wake();
+    }
+
+    /// Drains the queue for a handover to another node, and closes it.
+    pub fn pack(&self) -> impl Iterator<Item = Item> + Send + use<> {
+        let mut waiting = self.lock();
+        waiting.is_packed = true;
+        let (items, lists) = waiting.take_all();
+        items.into_iter().chain(lists.into_iter().flatten())
+    }
+
+    /// Waits for something to send.
+    pub async fn items(&self) -> VecDeque<Item> {
+        let take = || Some(self.lock().take_items()).filter(|items| !items.is_empty());
+        std::future::poll_fn(|cx| self.poll(cx, take)).await
+    }
+
+    /// Like [`Outbox::items`], but if only events are queued, waits for the coalescing window to
+    /// end.
+    pub async fn due_items(&self) -> VecDeque<Item> {
+        self.until(|waiting| !waiting.items.is_empty()).await;
+        let pause = self.lock().pause();
+        if let Some(end) = pause {
+            let others = self.until(|waiting| !waiting.can_pause());
+            let _ = Box::pin(timeout_at(end, others)).await; // both outcomes end the window
+        }
+        self.items().await
+    }
+
+    async fn until(&self, holds: fn(&Waiting) -> bool) {
+        std::future::poll_fn(|cx| self.poll(cx, || holds(&self.lock()).then_some(()))).await;
+    }
+
+    /// Waits for the next chunk of a list, and for the client's time slot.
+    pub async fn part(&self, turns: &Turns) -> VecDeque<Item> {
+        let turn = || self.lock().take_turn(turns);
+        let turn = std::future::poll_fn(|cx| self.poll(cx, turn)).await;
+        if turn > Instant::now() {
+            Box::pin(sleep_until(turn)).await; // boxed, because idle sessions must be small
+        }
+        let (begun, next) = (Instant::now(), self.lock().next_list());
+        let Some(mut list) = next else {
+            return VecDeque::new(); // the session has ended
+        };
+        let part: VecDeque<_> = list.by_ref().take(PART).collect();
+        if part.len() == PART {
+            self.lock().lists.push_front(list);
+        }
+        turns.note(begun.elapsed());
+        part
+    }
+
+    /// Waits until the session ends on this node, and returns the reason.
+    pub async fn ended(&self) -> Stop {
+        std::future::poll_fn(|cx| self.poll(cx, || self.lock().stop())).await
+    }
+
+    /// All waiters belong to the same task, so one waker is enough.
+    fn poll<T>(&self, cx: &mut Context, take: impl Fn() -> Option<T>) -> Poll<T> {
+        self.waker.register(cx.waker());
+        take().map_or(Poll::Pending, Poll::Ready)
+    }
+
+    /// Ignores poisoning, because the queues are consistent after every step.
+    fn lock(&self) -> MutexGuard<'_, Waiting> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl std::fmt::Debug for Waiting {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (items, lists) = (self.items.len(), self.lists.len());
+        write!(f, "{items} items and {lists} lists")
+    }
+}
+
+impl Waiting {
+    fn add(&mut self, outgoing: Outgoing) {
+        let size = outgoing.stanza.size();
+        self.bytes += size;
+        self.largest = self.largest.max(size);
+        self.items.push_back(Item::Stanza(outgoing));
+        // The largest stanza is not counted, so that a single response can have any size.
+        if self.items.len() > STANZAS || self.bytes - self.largest > BYTES {
+            self.drop_client();
+        }
+    }
+
+    /// Whether the queue holds only a few events.
+    fn can_pause(&self) -> bool {
+        self.events == self.items.len() && self.bytes < EVENT_BYTES && self.lists.is_empty()
+    }
+
+    /// The end of the coalescing window, if the items must wait for it.
+    fn pause(&self) -> Option<Instant> {
+        let end = self.next_events?;
+        (self.can_pause() && end > Instant::now()).then_some(end)
+    }
+
+    fn take_items(&mut self) -> VecDeque<Item> {
+        if self.events > 0 {
+            self.next_events = Some(Instant::now() + EVENT_PAUSE);
+        }
+        (self.bytes, self.largest, self.events) = (0, 0, 0);
+        std::mem::take(&mut self.items)
+    }
+
+    /// The time slot is kept until it is used, because the future that waits for it may be
+    /// cancelled.
+    fn take_turn(&mut self, turns: &Turns) -> Option<Instant> {
+        if self.lists.is_empty() {
+            return None;
+        }
+        Some(*self.turn.get_or_insert_with(|| turns.take()))
+    }
+
+    fn next_list(&mut self) -> Option<Items> {
+        self.turn = None;
+        self.lists.pop_front()
+    }
+
+    /// Whether the queue rejects new items.
+    fn is_closed(&self) -> bool {
+        self.is_packed || matches!(self.end, Some(End::Error(_)))
+    }
+
+    fn stop(&mut self) -> Option<Stop> {
+        match &self.end {
+            Some(End::Error(error)) => Some(Stop::Error(error.clone())),
+            Some(End::Moved) => Some(Stop::Moved),
+            None => std::mem::take(&mut self.stops).then_some(Stop::Leaving),
+        }
+    }
+
+    fn take_all(&mut self) -> (VecDeque<Item>, VecDeque<Items>) {
+        (self.take_items(), std::mem::take(&mut self.lists))
+    }
+
+    fn drop_client(&mut self) {
+        self.end = None; // cancels a handover: the queue would overflow there too
+        metrics::xmpp::OUTBOXES_DROPPED.add(1);
+        let error = StreamError::new(StreamCondition::ResourceConstraint);
+        self.end_with(error.with_text("the client does not read what it is sent"));
+    }
+
+    fn end_with(&mut self, error: StreamError) {
+        if self.end.is_none() {
+            self.take_all();
+            self.end = Some(End::Error(error));
+        }
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used, clippy::panic)]
+mod tests {
+    use futures_util::FutureExt;
+    use hearth_xml::ns;
+
+    use super::*;
+
+    fn stanza(bytes: usize) -> Outgoing {
+        let message = Element::new("message", ns::CLIENT).with_text("x".repeat(bytes));
+        Outgoing::new(Arc::new(StanzaText::new(message)))
+    }
+
+    async fn reason(outbox: &Outbox) -> StreamCondition {
+        match outbox.ended().await {
+            Stop::Error(error) => error.condition,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[tokio::test]
+    async fn stanzas_come_out_in_order_and_once() {
+        let outbox = Outbox::default();
+        outbox.push(stanza(1));
+        outbox.push(stanza(2));
+        let sizes: Vec<_> = outbox
+            .items()
+            .await
+            .iter()
+            .map(|item| match item {
+                Item::Stanza(one) => one.stanza.size(),
+                _ => 0,
+            })
+            .collect();
+        assert_eq!(sizes, [1, 2].map(|bytes| stanza(bytes).stanza.size()));
+        assert!(outbox.lock().items.is_empty());
+    }
+
+    #[tokio::test]
+    async fn events_wait_for_each_other_and_nothing_else_waits_for_them() {
+        let outbox = Outbox::default();
+        let due = || outbox.due_items().now_or_never().map(|items| items.len());
+        outbox.push_event(stanza(1));
+        assert_eq!(due(), Some(1), "a single event is sent immediately");
+        assert!(outbox.lock().next_events.is_some());
+        outbox.push_event(stanza(1));
+        assert_eq!(
+            outbox.due_items().await.len(),
+            1,
+            "the coalescing window ends"
+        );
+
+        type Push = fn(&Outbox);
+        let ends: [(Push, usize); 3] = [
+            (|outbox| outbox.push(stanza(1)), 3),
+            (|outbox| outbox.push_event(stanza(EVENT_BYTES)), 3),
+            (|outbox| outbox.push_all(Box::new(std::iter::empty())), 2),
+        ];
+        for (end, items) in ends {
+            outbox.lock().next_events = Some(Instant::now() + Duration::from_secs(3600));
+            (0..2).for_each(|_| outbox.push_event(stanza(1)));
+            assert_eq!(due(), None);
+            end(&outbox);
+            assert_eq!(due(), Some(items));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_list_comes_in_parts() {
+        let (outbox, turns) = (Outbox::default(), Turns::new(1));
+        outbox.push_all(Box::new((0..PART + 1).map(|_| stanza(1))));
+        assert_eq!(outbox.part(&turns).await.len(), PART);
+        assert_eq!(outbox.part(&turns).await.len(), 1);
+        assert!(outbox.lock().lists.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_client_that_does_not_read_loses_its_session() {
+        for (count, bytes) in [(STANZAS + 1, 1), (10, BYTES / 8), (2, BYTES + 1)] {
+            let outbox = Outbox::default();
+            (0..count).for_each(|_| outbox.push(stanza(bytes)));
+            assert_eq!(reason(&outbox).await, StreamCondition::ResourceConstraint);
+            assert!(outbox.lock().items.is_empty());
+        }
+    }
+
+    #[tokio::test]
+    async fn the_first_reason_to_end_counts() {
+        let outbox = Outbox::default();
+        outbox.end(StreamCondition::Conflict);
+        outbox.end(StreamCondition::Reset);
+        assert_eq!(reason(&outbox).await, StreamCondition::Conflict);
+    }
+
+    #[tokio::test]
+    async fn another_node_gets_everything_once() {
+        let outbox = Outbox::default();
+        outbox.push(stanza(1));
+        outbox.push_all(Box::new((0..PART + 1).map(|_| stanza(1))));
+        outbox.stop();
+        assert!(matches!(outbox.ended().await, Stop::Leaving));
+        outbox.move_away();
+        outbox.end(StreamCondition::Reset);
+        assert!(matches!(outbox.ended().await, Stop::Moved));
+        assert!(
+            outbox.accept(stanza(1)),
+            "the stanza is still included in the handover"
+        );
+        assert_eq!(outbox.pack().count(), 2 + PART + 1);
+        assert!(!outbox.accept(stanza(1)));
+        assert_eq!(outbox.pack().count(), 0);
+    }
+}

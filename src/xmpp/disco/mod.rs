@@ -1,0 +1,189 @@
+//! Service discovery (XEP-0030) for the server, its services and accounts. Only features that work
+//! are advertised.
+
+pub(crate) mod contact_addresses;
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Domain};
+use hearth_service::auth::credentials::is_admin;
+use hearth_service::pubsub::access::{has_accounts, service};
+use hearth_service::pubsub::vcard4;
+use hearth_service::rosters::visibility::{is_blocked, is_granted};
+use hearth_service::search::people_service;
+use hearth_state::State;
+use hearth_state::pubsub::Address;
+use hearth_state::services::MucService;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::iq::{Answer, Request, To};
+use super::{http_upload, search};
+use crate::caps::{self, identity, info, server_info};
+use crate::pubsub;
+use crate::stanza_error::StanzaCondition;
+
+/// The features of an account.
+const ACCOUNT: &[&str] = &[
+    ns::DISCO_INFO,
+    ns::DISCO_ITEMS,
+    ns::PING,
+    ns::VCARD,
+    ns::PRIVATE,
+    ns::ARCHIVE,
+    ns::ARCHIVE_EXTENDED,
+    ns::PAGES,
+    ns::STANZA_ID,
+];
+/// The additional features of an account with PEP: legacy protocols expose the same bookmarks
+/// (XEP-0402 §6, XEP-0411) and the same avatar (XEP-0398).
+const WITH_NODES: &[&str] = &[
+    ns::PUBSUB,
+    "urn:xmpp:bookmarks:1#compat",
+    "urn:xmpp:bookmarks:1#compat-pep",
+    "urn:xmpp:bookmarks-conversion:0",
+    "urn:xmpp:pep-vcard-conversion:0",
+];
+
+/// The features of the PubSub service.
+const SERVICE: &[&str] = &[ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::PUBSUB];
+const SERVICE_NAME: &str = "Publish-Subscribe";
+
+fn account_info(state: &State) -> Element {
+    let mut identities = vec![identity("account", "registered")];
+    let mut features = ACCOUNT.to_vec();
+    features.extend(crate::retraction::features(state));
+    if has_accounts(state) {
+        identities.push(identity("pubsub", "pep"));
+        let all = [WITH_NODES, pubsub::FEATURES, pubsub::OF_ACCOUNTS];
+        features.extend(all.into_iter().flatten());
+        features.extend(vcard4::is_on(state).then_some(ns::VCARD4));
+    }
+    info(identities, &features)
+}
+
+fn item(jid: &BareJid, name: &'static str) -> Element {
+    Element::new("item", ns::DISCO_ITEMS)
+        .with_attr("jid", jid.as_str())
+        .with_attr("name", name)
+}
+
+impl Request<'_> {
+    pub fn disco_info(&self) -> Answer {
+        self.only_get()?;
+        let state = self.session.service().local();
+        let Some(node) = self.payload.attr("node") else {
+            return match &self.to {
+                To::Server => Ok(Some(server_info(&state))),
+                To::Account => Ok(Some(account_info(&state))),
+                To::PubSub => {
+                    let features = [SERVICE, pubsub::FEATURES].concat();
+                    let identity = identity("pubsub", "service").with_attr("name", SERVICE_NAME);
+                    Ok(Some(info([identity], &features)))
+                }
+                To::Upload => Ok(Some(http_upload::service_info(&state))),
+                To::Search => Ok(Some(search::service_info())),
+                To::Other(_) if self.is_strange(&state) => {
+                    Err(StanzaCondition::ServiceUnavailable.into())
+                }
+                To::Other(_) => Ok(Some(account_info(&state))),
+            };
+        };
+        let address = self.host().map(|host| Address::new(host, node));
+        let address = address.filter(|address| state.pubsub.get(address).is_some());
+        match address.map(|address| pubsub::node_info(self.session, &state, &address)) {
+            Some(Ok(info)) => return Ok(Some(info)),
+            _ if self.is_strange(&state) => return Err(StanzaCondition::ServiceUnavailable.into()),
+            Some(Err(error)) => return Err(error),
+            None => {}
+        }
+        if self.to == To::Server {
+            let info = server_info(&state);
+            if node == format!("{}#{}", caps::NODE, caps::version(&info)) {
+                return Ok(Some(info.with_attr("node", node)));
+            }
+        }
+        match self.to {
+            To::Server | To::Account if self.is_by_admin() => super::adhoc::info(node).map(Some),
+            _ => Err(StanzaCondition::ItemNotFound.into()),
+        }
+    }
+
+    /// Whether the request addresses an account whose existence must be hidden from the client
+    /// (§8).
+    fn is_strange(&self, state: &State) -> bool {
+        let To::Other(other) = &self.to else {
+            return false;
+        };
+        let own = &self.session.jid.bare;
+        !has_accounts(state) || !is_granted(state, own, other) || is_blocked(state, own, other)
+    }
+
+    pub fn disco_items(&self) -> Answer {
+        self.only_get()?;
+        let state = self.session.service().local();
+        let query = Element::new("query", ns::DISCO_ITEMS);
+        match (&self.to, self.payload.attr("node")) {
+            (To::Server, None) => {
+                let services = self.chat_services(&state).into_iter();
+                let services = services
+                    .chain(self.pubsub_service(&state))
+                    .chain(self.upload_service())
+                    .chain(self.search_service(&state));
+                Ok(Some(query.with_children(services)))
+            }
+            (To::Server | To::Account, Some(ns::COMMANDS)) => {
+                let query = query.with_attr("node", ns::COMMANDS);
+                let address = match self.to {
+                    To::Server => BareJid::new(None, self.session.service().domain()),
+                    _ => self.session.jid.bare.clone(),
+                };
+                let items = self.is_by_admin().then(|| super::adhoc::items(&address));
+                Ok(Some(query.with_children(items.into_iter().flatten())))
+            }
+            (_, node) => match self.host() {
+                Some(host) => match pubsub::items(self.session, &state, &host, self.payload) {
+                    Err(_) if self.is_strange(&state) => {
+                        Ok(Some(query.with_optional_attr("node", node)))
+                    }
+                    items => items.map(Some),
+                },
+                None if node.is_none() || matches!(self.to, To::Other(_)) => {
+                    Ok(Some(query.with_optional_attr("node", node)))
+                }
+                None => Err(StanzaCondition::ItemNotFound.into()),
+            },
+        }
+    }
+
+    /// The items of the MUC services that are not hidden.
+    fn chat_services(&self, state: &State) -> Vec<Element> {
+        let public = state.services.iter().filter(|(_, service)| !service.hidden);
+        let item = |(domain, service): (&Domain, &Arc<MucService>)| {
+            let name = service.description.as_ref().unwrap_or(&service.name);
+            Element::new("item", ns::DISCO_ITEMS)
+                .with_attr("jid", domain.to_string())
+                .with_attr("name", name.clone())
+        };
+        public.map(item).collect()
+    }
+
+    fn pubsub_service(&self, state: &State) -> Option<Element> {
+        let jid = service(state, self.session.service().domain())?;
+        Some(item(&jid, SERVICE_NAME))
+    }
+
+    fn upload_service(&self) -> Option<Element> {
+        let jid = self.session.server.file_service()?;
+        Some(item(&jid, http_upload::NAME))
+    }
+
+    fn search_service(&self, state: &State) -> Option<Element> {
+        let jid = people_service(state, self.session.service().domain())?;
+        Some(item(&jid, search::NAME))
+    }
+
+    pub fn is_by_admin(&self) -> bool {
+        is_admin(&self.session.service().local(), &self.session.jid.bare)
+    }
+}

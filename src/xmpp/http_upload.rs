@@ -1,0 +1,89 @@
+//! Slot requests for HTTP file upload (XEP-0363).
+
+use hearth_base::jid::BareJid;
+use hearth_service::files::{NoSlot, address, largest};
+use hearth_state::State;
+use hearth_state::files::Fault;
+use hearth_xml::Element;
+use hearth_xml::forms::report;
+use hearth_xml::ns;
+
+use super::iq::{Answer, Request, To};
+use crate::caps::{identity, info};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// The service's name in service discovery.
+pub const NAME: &str = "File Upload";
+
+/// The service's features and its maximum file size.
+pub fn service_info(state: &State) -> Element {
+    let identity = identity("store", "file").with_attr("name", NAME);
+    let features = [ns::DISCO_INFO, ns::DISCO_ITEMS, ns::PING, ns::UPLOAD];
+    let largest = vec![largest(state).to_string()];
+    let form = report(ns::UPLOAD, [("max-file-size", "text-single", largest)]);
+    info([identity], &features).with_child(form)
+}
+
+/// COMPAT(openfire): the address of Openfire's upload plugin, which Spark uses without discovery.
+pub fn openfire_alias(session: &Session) -> Option<BareJid> {
+    session.server.file_service()?;
+    BareJid::parse(&format!("httpfileupload.{}", session.service().domain())).ok()
+}
+
+impl Request<'_> {
+    pub fn slot(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Upload])?;
+        let (session, asked) = (self.session, self.payload);
+        // COMPAT(openfire): Spark sends child elements in place of attributes.
+        let is_legacy = asked.attr("filename").is_none();
+        let parameter = |name: &str| match is_legacy {
+            true => Some(asked.child(name, ns::UPLOAD)?.text().into_owned()),
+            false => asked.attr(name).map(str::to_owned),
+        };
+        let size = parameter("size").and_then(|size| size.parse().ok());
+        let (Some(name), Some(size)) = (parameter("filename"), size) else {
+            return Err(StanzaCondition::BadRequest.into());
+        };
+        let kind = parameter("content-type").filter(|kind| !kind.is_empty());
+        let service = session.service();
+        let base = session.server.files_url(&service.local());
+        let base = base.ok_or(StanzaCondition::ServiceUnavailable)?;
+        let slot = service.new_slot(&session.user, &name, size, kind.as_deref());
+        let (slot, token) = slot.map_err(|why| refused(&why, asked))?;
+        let url = address(&base, &slot.id, &slot.name);
+        let header = Element::new("header", ns::UPLOAD)
+            .with_attr("name", "Authorization")
+            .with_text(format!("Bearer {token}"));
+        // Such clients also ignore the headers of a slot. Others keep the token out of the URL, which
+        // proxies may log.
+        let put_url = match is_legacy {
+            true => format!("{url}/{token}"),
+            false => url.clone(),
+        };
+        let put = Element::new("put", ns::UPLOAD).with_attr("url", put_url);
+        let get = Element::new("get", ns::UPLOAD).with_attr("url", url);
+        let slot = Element::new("slot", ns::UPLOAD).with_child(put.with_child(header));
+        Ok(Some(slot.with_child(get)))
+    }
+}
+
+/// The stanza error for a rejected slot request, as XEP-0363 specifies it.
+fn refused(why: &NoSlot, asked: &Element) -> StanzaError {
+    let error = match why {
+        NoSlot::TooLarge(most) => {
+            let most = Element::new("max-file-size", ns::UPLOAD).with_text(most.to_string());
+            let detail = Element::new("file-too-large", ns::UPLOAD).with_child(most);
+            StanzaError::new(StanzaCondition::NotAcceptable).with_detail(detail)
+        }
+        NoSlot::Name | NoSlot::Empty => StanzaCondition::NotAcceptable.into(),
+        NoSlot::Full(Fault::DayFull(_) | Fault::Full, Some(until)) => {
+            let retry = Element::new("retry", ns::UPLOAD).with_attr("stamp", until.to_stamp());
+            StanzaError::new(StanzaCondition::ResourceConstraint).with_detail(retry)
+        }
+        NoSlot::Full(..) => StanzaCondition::ResourceConstraint.into(),
+        NoSlot::Internal => StanzaCondition::InternalServerError.into(),
+    };
+    error.with_text(why.to_string()).with_request(asked.clone())
+}

@@ -1,0 +1,36 @@
+//! Ping (XEP-0199), software version (XEP-0092) and entity time (XEP-0202).
+
+use hearth_base::clock::Timestamp;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::{Answer, Request, To};
+use crate::caps;
+
+impl Request<'_> {
+    pub fn ping(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Server, To::Account, To::PubSub, To::Upload, To::Search])?;
+        Ok(None)
+    }
+
+    pub fn version(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Server])?;
+        let text = |name, text: &str| Element::new(name, ns::VERSION).with_text(text);
+        let query = Element::new("query", ns::VERSION)
+            .with_child(text("name", caps::NAME))
+            .with_child(text("version", env!("CARGO_PKG_VERSION")));
+        Ok(Some(query))
+    }
+
+    pub fn time(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Server])?;
+        let text = |name, text: String| Element::new(name, ns::TIME).with_text(text);
+        let time = Element::new("time", ns::TIME)
+            .with_child(text("tzo", "+00:00".into()))
+            .with_child(text("utc", Timestamp::now().to_stamp()));
+        Ok(Some(time))
+    }
+}

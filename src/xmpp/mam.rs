@@ -1,0 +1,272 @@
+//! Message archive management (MAM, XEP-0313) for users and rooms.
+//!
+//! The messages of a page are sent first, followed by the IQ result with the pagination cursors.
+
+use std::sync::Arc;
+
+use chrono::DateTime;
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::Service;
+use hearth_service::archive::{ArchiveError, ArchiveIds, Owner, PAGE_MAX, Page, Query};
+use hearth_state::messages::Archived;
+use hearth_xml::forms::Submitted;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::iq::{Answer, Request, To};
+use crate::delivery::outbox::Outgoing;
+use crate::muc::with_jid;
+use crate::rsm::{self, Wanted};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// The page size if the client requests none.
+const PAGE: usize = 50;
+/// The fields of a query, and their types.
+const FIELDS: [(&str, &str); 6] = [
+    ("with", "jid-single"),
+    ("start", "text-single"),
+    ("end", "text-single"),
+    ("before-id", "text-single"),
+    ("after-id", "text-single"),
+    (IDS, "list-multi"),
+];
+const IDS: &str = "ids";
+const FORM_TYPE: &str = "FORM_TYPE";
+
+impl Request<'_> {
+    /// Handles a query, or a request for the query form.
+    pub async fn archive(&self) -> Answer {
+        self.only_own_archive()?;
+        self.own().answer(self.is_set).await
+    }
+
+    /// The oldest and the newest message.
+    pub async fn archive_metadata(&self) -> Answer {
+        self.only_own_archive()?;
+        self.only_get()?;
+        self.own().metadata().await
+    }
+
+    /// Archiving preferences (XEP-0441): everything is archived, and that cannot be changed.
+    pub fn archive_preferences(&self) -> Answer {
+        self.only_own_archive()?;
+        let excluded = self.payload.child("never", ns::ARCHIVE);
+        let excludes_somebody = excluded.is_some_and(|never| never.children().next().is_some());
+        let wants_all = self.payload.attr("default") == Some("always") && !excludes_somebody;
+        if self.is_set && !wants_all {
+            return Err(StanzaCondition::NotAllowed.into());
+        }
+        let lists = ["always", "never"].map(|name| Element::new(name, ns::ARCHIVE));
+        let preferences = Element::new("prefs", ns::ARCHIVE).with_attr("default", "always");
+        Ok(Some(preferences.with_children(lists)))
+    }
+
+    fn only_own_archive(&self) -> Result<(), StanzaError> {
+        match self.to {
+            To::Account => Ok(()),
+            To::Other(_) => Err(StanzaCondition::Forbidden.into()),
+            To::Server | To::PubSub | To::Upload | To::Search => {
+                Err(StanzaCondition::ServiceUnavailable.into())
+            }
+        }
+    }
+
+    fn own(&self) -> ArchiveRequest<'_> {
+        ArchiveRequest {
+            session: self.session,
+            payload: self.payload,
+            owner: Owner::User(self.session.user.clone()),
+            address: &self.session.jid.bare,
+            shows_senders: true,
+        }
+    }
+}
+
+/// A request to an archive that the client may read.
+pub struct ArchiveRequest<'r> {
+    pub session: &'r Session,
+    pub payload: &'r Element,
+    pub owner: Owner,
+    /// The JID of the archive, which the results come from.
+    pub address: &'r BareJid,
+    /// Whether the client may see the real JIDs of a room's occupants.
+    pub shows_senders: bool,
+}
+
+impl ArchiveRequest<'_> {
+    pub async fn answer(self, is_set: bool) -> Answer {
+        if !is_set {
+            return Ok(Some(Element::new("query", ns::ARCHIVE).with_child(form())));
+        }
+        let service = self.session.service();
+        let state = service.local();
+        let ids = service.archive_ids(&state);
+        let query = query(self.payload, &ids)?;
+        let is_hidden = |with: &Jid| with.bare != *self.address && !self.shows_senders;
+        if query.with.as_ref().is_some_and(is_hidden) {
+            return Err(StanzaCondition::Forbidden.into());
+        }
+        let mut page = service.archive_page(self.owner.clone(), query).await??;
+        // Read the state again: a message may have arrived since, and switched the archive to
+        // opaque ids.
+        let state = service.local();
+        let ids = service.archive_ids(&state);
+        let fin = fin(&page, &ids);
+        if self.payload.child("flip-page", ns::ARCHIVE).is_some() {
+            page.messages.reverse();
+        }
+        for (id, archived) in page.messages {
+            let message = self.result(ids.of(id), &archived);
+            let outgoing = Outgoing::to_client(Arc::new(message));
+            self.session.client.outbox.push(outgoing);
+        }
+        Ok(Some(fin))
+    }
+
+    pub async fn metadata(self) -> Answer {
+        metadata(self.session.service(), self.owner).await.map(Some)
+    }
+
+    fn result(&self, id: String, archived: &Archived) -> StanzaText {
+        let message = &archived.message;
+        let (from, to) = (message.from.to_string(), message.to.to_string());
+        let publisher = archived.publisher.as_ref();
+        let id_of_sender = publisher.map(|by| self.session.occupant_id(self.address, &by.bare));
+        let shown = publisher.filter(|_| self.shows_senders).map(with_jid);
+        let more: Vec<Element> = id_of_sender.into_iter().chain(shown).collect();
+        // A room message has no `to`, because each occupant received it under their own JID.
+        let to = matches!(self.owner, Owner::User(_)).then_some(&*to);
+        let original = StanzaText::archived(&message.stanza, &from, to, &more);
+        let delay = Element::new("delay", ns::DELAY).with_attr("stamp", archived.at.to_stamp());
+        let forwarded = Element::new("forwarded", ns::FORWARD)
+            .with_child(delay)
+            .with_written(original.to_document());
+        let result = Element::new("result", ns::ARCHIVE)
+            .with_attr("id", id)
+            .with_optional_attr("queryid", self.payload.attr("queryid"))
+            .with_child(forwarded);
+        let from = self.address.to_string();
+        let message = Element::new("message", ns::CLIENT).with_attr("from", from);
+        StanzaText::new(message.with_child(result))
+    }
+}
+
+impl From<ArchiveError> for StanzaError {
+    fn from(error: ArchiveError) -> Self {
+        let condition = match &error {
+            ArchiveError::Unknown => StanzaCondition::ItemNotFound,
+            ArchiveError::TooMany => StanzaCondition::PolicyViolation,
+            ArchiveError::Damaged(why) => {
+                tracing::error!(%why, "cannot read a message archive");
+                return StanzaCondition::InternalServerError.into();
+            }
+        };
+        Self::new(condition).with_text(error.to_string())
+    }
+}
+
+/// The oldest and the newest message of an archive.
+pub async fn metadata(service: &Service, owner: Owner) -> Result<Element, StanzaError> {
+    let ends = service.archive_ends(owner).await??;
+    let state = service.local();
+    let ids = service.archive_ids(&state);
+    let end = |name, (id, at): (u64, Timestamp)| {
+        Element::new(name, ns::ARCHIVE)
+            .with_attr("id", ids.of(id))
+            .with_attr("timestamp", at.to_stamp())
+    };
+    let ends = ends.map(|(first, last)| [end("start", first), end("end", last)]);
+    let metadata = Element::new("metadata", ns::ARCHIVE);
+    Ok(metadata.with_children(ends.into_iter().flatten()))
+}
+
+/// The `<fin/>` that follows the last message of a page.
+fn fin(page: &Page, ids: &ArchiveIds) -> Element {
+    let id = |message: Option<&(u64, Archived)>| message.map(|(id, _)| ids.of(*id));
+    let ends = id(page.messages.first()).zip(id(page.messages.last()));
+    let count = page.count.map(|count| count.to_string());
+    let count = count.map(|count| Element::new("count", ns::PAGES).with_text(count));
+    let complete = page.is_complete.then_some("true");
+    Element::new("fin", ns::ARCHIVE)
+        .with_optional_attr("complete", complete)
+        .with_child(rsm::ends(ends).with_children(count))
+}
+
+fn form() -> Element {
+    let field = |name, kind| {
+        Element::new("field", ns::DATA)
+            .with_attr("var", name)
+            .with_attr("type", kind)
+    };
+    let value = Element::new("value", ns::DATA).with_text(ns::ARCHIVE);
+    let fields = FIELDS.map(|(name, kind)| {
+        // Any value is allowed, not only those of a list.
+        let open = (name == IDS).then(|| {
+            Element::new("validate", ns::VALIDATE)
+                .with_attr("datatype", "xs:string")
+                .with_child(Element::new("open", ns::VALIDATE))
+        });
+        field(name, kind).with_children(open)
+    });
+    Element::new("x", ns::DATA)
+        .with_attr("type", "form")
+        .with_child(field(FORM_TYPE, "hidden").with_child(value))
+        .with_children(fields)
+}
+
+/// Parses a query, including its form and its RSM element.
+fn query(element: &Element, known: &ArchiveIds) -> Result<Query, StanzaError> {
+    let mut query = Query::default();
+    if let Some(form) = Submitted::within(element) {
+        fill_in(&mut query, form, known)?;
+    }
+    let wanted = Wanted::of(element)?;
+    query.limit = wanted.max.unwrap_or(PAGE).min(PAGE_MAX);
+    query.from_end = wanted.from_end;
+    let (after, before) = (wanted.after, wanted.before);
+    query
+        .after
+        .extend(after.map(|after| id(&after, known)).transpose()?);
+    query
+        .before
+        .extend(before.map(|before| id(&before, known)).transpose()?);
+    Ok(query)
+}
+
+fn fill_in(query: &mut Query, form: Submitted, known: &ArchiveIds) -> Result<(), StanzaError> {
+    let is_known = |name: &str| name == FORM_TYPE || FIELDS.iter().any(|(known, _)| *known == name);
+    if !form.names().all(is_known) {
+        return Err(StanzaCondition::FeatureNotImplemented.into());
+    }
+    if form.first(FORM_TYPE).is_none_or(|kind| kind != ns::ARCHIVE) {
+        return Err(StanzaCondition::BadRequest.into());
+    }
+    if let Some(with) = form.first("with") {
+        let with = Jid::parse(&with).map_err(|_| StanzaCondition::JidMalformed)?;
+        query.with = Some(with);
+    }
+    let time = |name| form.first(name).map(|text| time(&text)).transpose();
+    (query.start, query.end) = (time("start")?, time("end")?);
+    let ids = |name| form.all(name).iter().map(|text| id(text, known)).collect();
+    let all: Result<Vec<u64>, StanzaError> = ids(IDS);
+    (query.ids, query.after, query.before) = (all?, ids("after-id")?, ids("before-id")?);
+    if query.ids.len() > PAGE_MAX {
+        return Err(StanzaCondition::PolicyViolation.into());
+    }
+    Ok(())
+}
+
+/// Parses an XEP-0082 date and time.
+fn time(text: &str) -> Result<Timestamp, StanzaError> {
+    let time = DateTime::parse_from_rfc3339(text.trim());
+    let time = time.map_err(|_| StanzaCondition::BadRequest)?;
+    Ok(Timestamp(time.timestamp_millis()))
+}
+
+/// Resolves an archive id from the client to the message's number.
+fn id(text: &str, known: &ArchiveIds) -> Result<u64, StanzaError> {
+    let number = known.number(text);
+    number.ok_or_else(|| ArchiveError::Unknown.into())
+}

@@ -1,0 +1,173 @@
+//! Requests that need approval: voice in a moderated room (XEP-0045 §7.13, §8.6) and membership
+//! (§9.9).
+//!
+//! The room does not store pending requests. The approval form names the requester, and the
+//! approver must have the privilege to make the change directly.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_state::affiliations::{Affiliate, Affiliation};
+use hearth_state::rooms::{Address, Change, NewRank, Occupant, Role, Room};
+use hearth_xml::Element;
+use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::ns;
+
+use super::{address, nickname};
+use crate::delivery::outbox::Outgoing;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+const ROLE: &str = "muc#role";
+const OCCUPANT: &str = "muc#jid";
+const ROOM_NICK: &str = "muc#roomnick";
+const GRANT: &str = "muc#request_allow";
+/// The nickname that a user wants to reserve.
+pub const NICK: &str = "muc#register_roomnick";
+const ADMIT: &str = "muc#register_allow";
+/// The user who requests membership. The XEP defines no field for this.
+const USER: &str = "x-muc#register_jid";
+
+/// Handles a voice or membership form in a message to a room. Returns false if the message has
+/// neither.
+pub async fn send(session: &Session, to: &Jid, stanza: &Element) -> Result<bool, StanzaError> {
+    let Some(form) = Submitted::within(stanza) else {
+        return Ok(false);
+    };
+    match form.first("FORM_TYPE").as_deref() {
+        Some(ns::MUC_REQUEST) if form.first(GRANT).is_some() => {
+            decide_voice(session, &address(to)?, form).await?;
+        }
+        Some(ns::MUC_REQUEST) => ask_for_voice(session, &address(to)?, form)?,
+        Some(ns::MUC_REGISTER) => decide_membership(session, &address(to)?, form).await?,
+        _ => return Ok(false),
+    }
+    Ok(true)
+}
+
+fn question(kind: &str, title: &str, fields: impl IntoIterator<Item = Element>) -> Element {
+    let form = Element::new("x", ns::DATA)
+        .with_attr("type", "form")
+        .with_child(Element::new("title", ns::DATA).with_text(title))
+        .with_child(offer("FORM_TYPE", "hidden", "", &[kind], &[]))
+        .with_children(fields);
+    Element::new("message", ns::CLIENT).with_child(form)
+}
+
+/// Forwards a voice request to the moderators in the room.
+fn ask_for_voice(session: &Session, at: &Address, form: Submitted) -> Result<(), StanzaError> {
+    let state = session.service().local();
+    let room = state.rooms.get(&at.service, &at.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let own = room.occupant(session.serial);
+    let own = own.ok_or(StanzaCondition::NotAcceptable)?;
+    if form.first(ROLE).as_deref() != Some(Role::Participant.as_str()) {
+        return Err(StanzaCondition::BadRequest.into());
+    }
+    if own.role != Role::Visitor {
+        return Err(StanzaCondition::NotAllowed.into());
+    }
+    let moderators = room.iter().filter(|one| one.role == Role::Moderator);
+    let moderators = moderators.filter_map(|one| state.sessions.get(&one.session));
+    let moderators: Vec<_> = moderators.cloned().collect();
+    if moderators.is_empty() {
+        let error = StanzaError::new(StanzaCondition::ServiceUnavailable);
+        return Err(error.with_text("no moderator is in the room"));
+    }
+    let question = voice_question(own).with_attr("from", at.jid().to_string());
+    session
+        .server
+        .deliver(&moderators, &Outgoing::from(question));
+    Ok(())
+}
+
+fn voice_question(own: &Occupant) -> Element {
+    let (jid, nick) = (own.session.to_string(), own.nick.to_string());
+    let role = Role::Participant.as_str();
+    let fields = [
+        offer(ROLE, "list-single", "Role", &[role], &[role]),
+        offer(OCCUPANT, "jid-single", "User", &[&jid], &[]),
+        offer(ROOM_NICK, "text-single", "Nickname", &[&nick], &[]),
+        offer(GRANT, "boolean", "Let this person speak?", &["0"], &[]),
+    ];
+    question(ns::MUC_REQUEST, "Voice request", fields)
+}
+
+/// The approval form that a room's admins receive when a user requests membership.
+pub fn membership_question(user: &BareJid, nick: &Resource) -> Element {
+    let fields = [
+        offer(USER, "jid-single", "User", &[user.as_str()], &[]),
+        offer(NICK, "text-single", "Nickname", &[nick.as_str()], &[]),
+        offer(ADMIT, "boolean", "Make this person a member?", &["0"], &[]),
+    ];
+    question(ns::MUC_REGISTER, "Membership request", fields)
+}
+
+async fn decide_voice(
+    session: &Session,
+    at: &Address,
+    form: Submitted<'_>,
+) -> Result<(), StanzaError> {
+    let state = session.service().local();
+    let room = state.rooms.get(&at.service, &at.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let own = room.occupant(session.serial);
+    if own.is_none_or(|own| own.role != Role::Moderator) {
+        return Err(StanzaCondition::Forbidden.into());
+    }
+    if !is_true(&form.first(GRANT).unwrap_or_default())? {
+        return Ok(());
+    }
+    let visitor = find_visitor(room, form).ok_or(StanzaCondition::ItemNotFound)?;
+    let voice = NewRank::Role(visitor.nick.clone(), Some(Role::Participant));
+    change(session, at, vec![voice]).await
+}
+
+/// The occupant who requested voice, if they are still a visitor.
+fn find_visitor<'r>(room: &'r Room, form: Submitted) -> Option<&'r Arc<Occupant>> {
+    let (jid, nick) = (form.first(OCCUPANT)?, form.first(ROOM_NICK)?);
+    let jid = Jid::parse(&jid).ok()?;
+    room.named(&nick)
+        .find(|one| one.role == Role::Visitor && one.session == jid)
+}
+
+async fn decide_membership(
+    session: &Session,
+    at: &Address,
+    form: Submitted<'_>,
+) -> Result<(), StanzaError> {
+    let field = |name| form.first(name).ok_or(StanzaCondition::BadRequest);
+    if !is_true(&field(ADMIT)?)? {
+        return Ok(());
+    }
+    let user = BareJid::parse(&field(USER)?).map_err(|_| StanzaCondition::JidMalformed)?;
+    let nick = nickname(&field(NICK)?).ok_or(StanzaCondition::NotAcceptable)?;
+    let state = session.service().local();
+    let room = state.rooms.get(&at.service, &at.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    // Another admin may already have decided, possibly differently.
+    if room
+        .affiliations
+        .of(&Affiliate::User(user.clone()))
+        .is_some()
+    {
+        return Err(StanzaCondition::Conflict.into());
+    }
+    let member = NewRank::Affiliation(user.clone(), Some(Affiliation::Member));
+    change(
+        session,
+        at,
+        vec![member, NewRank::Nickname(user, Some(nick))],
+    )
+    .await
+}
+
+async fn change(session: &Session, at: &Address, new: Vec<NewRank>) -> Result<(), StanzaError> {
+    let new = new.into_iter();
+    let changes = new.map(|what| Change { what, reason: None }).collect();
+    let (jid, serial) = (session.jid.clone(), session.serial);
+    let service = session.service();
+    Ok(service
+        .moderate_room(at.clone(), jid, serial, changes)
+        .await?)
+}

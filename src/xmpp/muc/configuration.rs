@@ -1,0 +1,273 @@
+//! Room configuration and destruction by owners (XEP-0045 §10).
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::rooms::affiliation;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{AllowPm, Password, Role, Room, Settings};
+use hearth_xml::Element;
+use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::ns;
+
+use super::{address, appointments};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// A boolean setting: its form field, its label, and an accessor.
+type Switch = (&'static str, &'static str, fn(&mut Settings) -> &mut bool);
+
+const SWITCHES: [Switch; 11] = [
+    (
+        "muc#roomconfig_persistentroom",
+        "The room stays when it is empty",
+        |s| &mut s.persistent,
+    ),
+    ("muc#roomconfig_publicroom", "The room is listed", |s| {
+        &mut s.public
+    }),
+    (
+        "muc#roomconfig_membersonly",
+        "Only members can enter",
+        |s| &mut s.members_only,
+    ),
+    (
+        "muc#roomconfig_moderatedroom",
+        "Only those with voice can speak",
+        |s| &mut s.moderated,
+    ),
+    (
+        "muc#roomconfig_changesubject",
+        "Everybody can change the subject",
+        |s| &mut s.can_occupants_change_subject,
+    ),
+    ("muc#roomconfig_allowinvites", "Everybody can invite", |s| {
+        &mut s.can_occupants_invite
+    }),
+    (ARCHIVING, "Messages are archived", |s| &mut s.log_enabled),
+    (
+        "x-muc#roomconfig_canchangenick",
+        "Nicknames can be changed",
+        |s| &mut s.can_change_nickname,
+    ),
+    ("x-muc#roomconfig_registration", "Users can register", |s| {
+        &mut s.registration_enabled
+    }),
+    (
+        "x-muc#roomconfig_reservednick",
+        "Members have to use their nickname",
+        |s| &mut s.login_restricted_to_nickname,
+    ),
+    // This value is derived from the password; the accessor is unused.
+    (
+        "muc#roomconfig_passwordprotectedroom",
+        "A password is needed",
+        |s| &mut s.persistent,
+    ),
+];
+const ARCHIVING: &str = "muc#roomconfig_enablearchiving";
+/// Accepted in place of [`ARCHIVING`], but not offered: ejabberd's name, and COMPAT(openfire) the field
+/// that XEP-0045 defines as public logging. Monal turns that one off in every form that has it.
+const ARCHIVING_ALIASES: [&str; 2] = ["mam", "muc#roomconfig_enablelogging"];
+const PROTECTED: &str = "muc#roomconfig_passwordprotectedroom";
+const NAME: &str = "muc#roomconfig_roomname";
+const DESCRIPTION: &str = "muc#roomconfig_roomdesc";
+const MAX_USERS: &str = "muc#roomconfig_maxusers";
+const SECRET: &str = "muc#roomconfig_roomsecret";
+const WHOIS: &str = "muc#roomconfig_whois";
+const BROADCAST: &str = "muc#roomconfig_presencebroadcast";
+const ALLOW_PM: &str = "muc#roomconfig_allowpm";
+const MAX_USERS_OFFERED: [&str; 6] = ["10", "20", "30", "50", "100", "none"];
+
+/// The configuration form with the current settings.
+pub fn form(room: &Room) -> Element {
+    let settings = &room.settings;
+    let password = settings.password.as_ref().map_or("", Password::expose);
+    let mut present = Settings::clone(settings);
+    let switches = SWITCHES.iter().map(|(name, label, get)| {
+        let is_on = match *name {
+            PROTECTED => settings.needed_password().is_some(),
+            _ => *get(&mut present),
+        };
+        offer(
+            name,
+            "boolean",
+            label,
+            &[if is_on { "1" } else { "0" }],
+            &[],
+        )
+    });
+    let switches: Vec<Element> = switches.collect();
+    let text = |text: &Option<Box<str>>| text.as_deref().unwrap_or_default().to_owned();
+    let most = match settings.max_users {
+        0 => "none".to_owned(),
+        most => most.to_string(),
+    };
+    let whois = if settings.can_anyone_discover_jid {
+        "anyone"
+    } else {
+        "moderators"
+    };
+    let roles: Vec<&str> = settings
+        .broadcast
+        .iter()
+        .map(|role| role.as_str())
+        .collect();
+    let all_roles = Role::ALL.map(Role::as_str);
+    let pm = settings.allow_pm.as_str();
+    let fields = [
+        offer("FORM_TYPE", "hidden", "", &[ns::MUC_CONFIG], &[]),
+        offer(
+            NAME,
+            "text-single",
+            "Name",
+            &[&text(&settings.natural_name)],
+            &[],
+        ),
+        offer(
+            DESCRIPTION,
+            "text-single",
+            "Description",
+            &[&text(&settings.description)],
+            &[],
+        ),
+        offer(
+            MAX_USERS,
+            "list-single",
+            "The most occupants",
+            &[&most],
+            &MAX_USERS_OFFERED,
+        ),
+        offer(SECRET, "text-private", "Password", &[password], &[]),
+        offer(
+            WHOIS,
+            "list-single",
+            "Who sees the JIDs of others",
+            &[whois],
+            &["moderators", "anyone"],
+        ),
+        offer(
+            BROADCAST,
+            "list-multi",
+            "Whose presence is told",
+            &roles,
+            &all_roles,
+        ),
+        offer(
+            ALLOW_PM,
+            "list-single",
+            "Who can send private messages",
+            &[pm],
+            &["anyone", "participants", "moderators", "none"],
+        ),
+    ];
+    let title = Element::new("title", ns::DATA).with_text("Settings of the room");
+    Element::new("x", ns::DATA)
+        .with_attr("type", "form")
+        .with_child(title)
+        .with_children(fields)
+        .with_children(switches)
+        .with_children(appointments::fields(room))
+}
+
+/// Applies a submitted form to the settings. Omitted fields keep their values.
+fn read(old: &Settings, form: Submitted) -> Result<Settings, StanzaError> {
+    let mut new = old.clone();
+    if let Some(value) = ARCHIVING_ALIASES.iter().find_map(|name| form.first(name)) {
+        new.log_enabled = is_true(&value)?;
+    }
+    for (name, _, get) in SWITCHES.iter().filter(|(name, ..)| *name != PROTECTED) {
+        if let Some(value) = form.first(name) {
+            *get(&mut new) = is_true(&value)?;
+        }
+    }
+    let has = |name: &str| form.names().any(|one| one == name);
+    let text = |name: &str| form.first(name).map(|text| text.into());
+    if has(NAME) {
+        new.natural_name = text(NAME);
+    }
+    if has(DESCRIPTION) {
+        new.description = text(DESCRIPTION);
+    }
+    if let Some(most) = form.first(MAX_USERS) {
+        new.max_users = match most.trim() {
+            "none" => 0,
+            most => most.parse().map_err(|_| StanzaCondition::NotAcceptable)?,
+        };
+    }
+    if has(SECRET) {
+        new.password = form.first(SECRET).map(Password::new);
+    }
+    let is_protected = form
+        .first(PROTECTED)
+        .map(|value| is_true(&value))
+        .transpose()?;
+    match is_protected {
+        Some(false) => new.password = None,
+        Some(true) if new.needed_password().is_none() => {
+            return Err(StanzaCondition::NotAcceptable.into());
+        }
+        _ => {}
+    }
+    if let Some(whois) = form.first(WHOIS) {
+        new.can_anyone_discover_jid = whois == "anyone";
+    }
+    if has(BROADCAST) {
+        let roles = form.all(BROADCAST).into_iter();
+        new.broadcast = roles.filter_map(|role| Role::from_name(&role)).collect();
+    }
+    if let Some(allowed) = form.first(ALLOW_PM) {
+        new.allow_pm = AllowPm::from_name(&allowed);
+    }
+    Ok(new)
+}
+
+/// Handles a request for the configuration form.
+pub fn get(session: &Session, to: &Jid) -> Result<Element, StanzaError> {
+    let (state, address) = (session.service().local(), address(to)?);
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    if affiliation(&state, room, &session.jid.bare) != Some(Affiliation::Owner) {
+        return Err(StanzaCondition::Forbidden.into());
+    }
+    Ok(Element::new("query", ns::MUC_OWNER).with_child(form(room)))
+}
+
+/// Handles an owner's request to configure the room, destroy it, or cancel configuration.
+pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
+    let (service, address, by) = (session.service(), address(to)?, session.jid.bare.clone());
+    if let Some(destroy) = query.child("destroy", ns::MUC_OWNER) {
+        let reason = destroy.child("reason", ns::MUC_OWNER);
+        let reason = reason.map(|reason| reason.text().into());
+        let alternative = destroy.attr("jid").and_then(|jid| BareJid::parse(jid).ok());
+        let password = destroy.child("password", ns::MUC_OWNER);
+        let next = (alternative, password.map(|one| Password::new(one.text())));
+        return Ok(service.end_own_room(address, by, reason, next).await?);
+    }
+    let state = service.local();
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let form = query
+        .child("x", ns::DATA)
+        .ok_or(StanzaCondition::BadRequest)?;
+    match (form.attr("type"), Submitted::within(query)) {
+        // Cancelling the initial configuration destroys the room (§10.1.3).
+        (Some("cancel"), _) if room.is_locked => {
+            let next = (None, None);
+            Ok(service.end_own_room(address, by, None, next).await?)
+        }
+        (Some("cancel"), _) => Ok(()),
+        (_, Some(form)) => {
+            let settings = read(&room.settings, form)?;
+            let changes = appointments::changes(room, form)?;
+            // Apply the settings first: the affiliation changes may remove the caller's ownership.
+            service
+                .configure_room(address.clone(), by, settings)
+                .await?;
+            if changes.is_empty() {
+                return Ok(());
+            }
+            let (jid, serial) = (session.jid.clone(), session.serial);
+            Ok(service.moderate_room(address, jid, serial, changes).await?)
+        }
+        _ => Err(StanzaCondition::BadRequest.into()),
+    }
+}

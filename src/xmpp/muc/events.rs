@@ -1,0 +1,374 @@
+//! Delivers room events to the clients of this node, in log order.
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::{
+    Address, Cause, GroupchatMessage, HistoryRequest, LeaveReason, Occupant, Room, RoomEvent,
+    Settings,
+};
+use hearth_state::{Event, State};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::occupant::{Presence, because, id_element, occupant_id, sees_jids, shows_jids, status};
+use crate::delivery::outbox::{List, Outgoing};
+use crate::delivery::room_message;
+use crate::server::Server;
+
+/// The context of a room event.
+pub struct InRoom<'e> {
+    pub state: &'e State,
+    pub address: &'e Address,
+    /// The room after the event.
+    pub room: &'e Arc<Room>,
+    pub cause: &'e Cause,
+    /// The remaining events of the same log entry.
+    pub later: &'e [(u64, Event)],
+}
+
+impl InRoom<'_> {
+    /// Whether a later event reports the same change for another client that shares this nickname.
+    fn comes_again(&self, occupant: &Occupant, is_gone: bool) -> bool {
+        let is_same = |event: &Event| match event {
+            Event::Room { address, event, .. } if address == self.address => match event {
+                RoomEvent::Left(other, _) => is_gone && other.nick == occupant.nick,
+                RoomEvent::Changed(other) => !is_gone && other.nick == occupant.nick,
+                _ => false,
+            },
+            _ => false,
+        };
+        self.later.iter().any(|(_, event)| is_same(event))
+    }
+}
+
+/// Details that are broadcast with an occupant's presence.
+#[derive(Default)]
+struct Appearance<'a> {
+    is_gone: bool,
+    /// The occupant left voluntarily, so their unavailable presence may carry a status.
+    says_farewell: bool,
+    /// The occupant has just joined.
+    is_new: bool,
+    /// MUC status codes.
+    codes: &'a [u16],
+    /// The new nickname, in a nickname change.
+    new_nick: Option<&'a Resource>,
+}
+
+/// Whether the room broadcasts presence for this occupant's role. An empty list means all roles.
+fn is_shown(room: &Room, occupant: &Occupant) -> bool {
+    let roles = &room.settings.broadcast;
+    roles.is_empty() || roles.contains(&occupant.role)
+}
+
+impl Server {
+    pub fn tell_room(&self, at: &InRoom, event: &RoomEvent) {
+        match event {
+            RoomEvent::Entered {
+                occupant,
+                history,
+                is_renamed,
+            } => {
+                self.greet(at, occupant, *history, *is_renamed);
+                let entering = Appearance {
+                    is_new: true,
+                    ..Appearance::default()
+                };
+                self.show_occupant(at, occupant, &entering);
+            }
+            RoomEvent::Changed(occupant) if at.comes_again(occupant, false) => {}
+            RoomEvent::Changed(occupant) => {
+                self.show_occupant(at, occupant, &Appearance::default());
+            }
+            RoomEvent::NickChanged { before, after } => {
+                let old = Appearance {
+                    is_gone: true,
+                    codes: &[303],
+                    new_nick: Some(&after.nick),
+                    ..Appearance::default()
+                };
+                self.show_occupant(at, before, &old);
+                self.show_occupant(at, after, &Appearance::default());
+            }
+            RoomEvent::Left(occupant, reason) => {
+                let leaving = Appearance {
+                    is_gone: true,
+                    says_farewell: *reason == LeaveReason::Left,
+                    codes: codes(*reason),
+                    ..Appearance::default()
+                };
+                self.show_occupant(at, occupant, &leaving);
+            }
+            RoomEvent::Message {
+                message,
+                stanza,
+                is_transient,
+            } => self.say(at, message, stanza, *is_transient),
+            RoomEvent::Moderated { message, stanza } => self.tell_moderation(at, *message, stanza),
+            RoomEvent::SubjectChanged(text) => {
+                let subject = Element::new("subject", ns::CLIENT);
+                let subject = subject.with_text(text.as_deref().unwrap_or_default());
+                self.tell_all_inside(at, message(at.address).with_child(subject));
+            }
+            RoomEvent::AffiliationChanged(user, affiliation) => {
+                self.tell_affiliation(at, user, *affiliation);
+            }
+            RoomEvent::Configured(before) => {
+                self.tell_codes(at, &changes(before, &at.room.settings))
+            }
+            // Status 104 makes clients fetch the new avatar (XEP-0486 §3.2).
+            RoomEvent::PictureChanged => self.tell_codes(at, &[104]),
+            RoomEvent::Destroyed(occupants) => {
+                for occupant in occupants.iter().filter(|one| self.has(one)) {
+                    self.push(occupant, destroyed(at, occupant).into());
+                }
+            }
+            RoomEvent::Created => {}
+        }
+    }
+
+    /// Whether the occupant's client is connected to this node.
+    fn has(&self, occupant: &Occupant) -> bool {
+        occupant.node == self.service.parts.node
+    }
+
+    fn push(&self, occupant: &Occupant, outgoing: Outgoing) {
+        if let Some(client) = self.clients.get(occupant.stream) {
+            client.outbox.push(outgoing);
+        }
+    }
+
+    fn tell_all_inside(&self, at: &InRoom, stanza: Element) {
+        let outgoing = Outgoing::from(stanza);
+        for occupant in at.room.iter().filter(|one| self.has(one)) {
+            self.push(occupant, outgoing.clone());
+        }
+    }
+
+    fn tell_codes(&self, at: &InRoom, codes: &[u16]) {
+        for code in codes {
+            let x = Element::new("x", ns::MUC_USER).with_child(status(*code));
+            self.tell_all_inside(at, message(at.address).with_child(x));
+        }
+    }
+
+    /// Broadcasts an occupant's presence to the room and to the occupant, who may have left.
+    fn show_occupant(&self, at: &InRoom, occupant: &Occupant, appearance: &Appearance) {
+        let secret = self.service.room_secret(at.state);
+        let id = occupant_id(&secret, &at.address.jid(), &occupant.session.bare);
+        let presence = Presence {
+            address: at.address,
+            occupant,
+            id: &id,
+            is_available: !appearance.is_gone,
+            says: match !appearance.is_gone || appearance.says_farewell {
+                true => &occupant.presence,
+                false => "",
+            },
+            codes: appearance.codes,
+            new_nick: appearance.new_nick,
+            cause: at.cause,
+        };
+        if appearance.is_gone && self.has(occupant) {
+            self.push(occupant, presence.write(true, true).into());
+        }
+        // While another client of the user holds the nickname, the others see no departure.
+        let stays = || at.room.named(&occupant.nick).next().is_some();
+        if appearance.is_gone && (stays() || at.comes_again(occupant, true)) {
+            return;
+        }
+        let mut written: [Option<Outgoing>; 3] = [None, None, None];
+        let others = at.room.iter().filter(|one| self.has(one));
+        // A leaving client was notified above. A joining one gets its own presence at the end of
+        // the occupant list.
+        let is_told = appearance.is_gone || appearance.is_new;
+        for one in others.filter(|one| !is_told || one.serial != occupant.serial) {
+            let is_own = one.session.bare == occupant.session.bare && one.nick == occupant.nick;
+            if !is_own && !is_shown(at.room, occupant) {
+                continue;
+            }
+            let sees_jid = sees_jids(at.room, one);
+            let kind = if is_own { 2 } else { usize::from(sees_jid) };
+            let outgoing =
+                written[kind].get_or_insert_with(|| presence.write(sees_jid, is_own).into());
+            self.push(one, outgoing.clone());
+        }
+    }
+
+    fn say(&self, at: &InRoom, message: &GroupchatMessage, stanza: &str, is_transient: bool) {
+        let from = Jid::new(at.address.jid(), Some(message.nick.clone()));
+        let secret = self.service.room_secret(at.state);
+        let id = occupant_id(&secret, &from.bare, &message.from.bare);
+        let in_archive = self.service.archive_ids(at.state).of(message.id);
+        // Moderators need a stanza id for every message with a body, even one that is not archived.
+        let in_archive = (!is_transient || !message.body.is_empty()).then_some(in_archive);
+        let text = room_message(&from, stanza, in_archive, &[id_element(&id)]);
+        let outgoing = Outgoing::to_client(Arc::new(text));
+        for one in at.room.iter().filter(|one| self.has(one)) {
+            self.push(one, outgoing.clone());
+        }
+    }
+
+    fn tell_moderation(&self, at: &InRoom, notice: u64, stanza: &str) {
+        let id = self.service.archive_ids(at.state).of(notice);
+        let text = room_message(&at.address.jid().into(), stanza, Some(id), &[]);
+        let outgoing = Outgoing::to_client(Arc::new(text));
+        for one in at.room.iter().filter(|one| self.has(one)) {
+            self.push(one, outgoing.clone());
+        }
+    }
+
+    /// Announces an affiliation change of a user who is not in the room to the occupants who may
+    /// see real JIDs.
+    fn tell_affiliation(&self, at: &InRoom, user: &BareJid, affiliation: Option<Affiliation>) {
+        let item = Element::new("item", ns::MUC_USER)
+            .with_attr(
+                "affiliation",
+                affiliation.map_or("none", Affiliation::as_str),
+            )
+            .with_attr("jid", user.to_string())
+            .with_attr("role", "none")
+            .with_children(because(at.cause));
+        let x = Element::new("x", ns::MUC_USER).with_child(item);
+        let message =
+            Element::new("message", ns::CLIENT).with_attr("from", at.address.jid().to_string());
+        let outgoing = Outgoing::from(message.with_child(x));
+        let here = at.room.iter().filter(|one| self.has(one));
+        for occupant in here.filter(|one| sees_jids(at.room, one)) {
+            self.push(occupant, outgoing.clone());
+        }
+    }
+
+    /// Sends the join sequence to a client, as of this event (§7.2.2): the occupants' presence, its
+    /// self-presence, the history, and the subject.
+    fn greet(&self, at: &InRoom, own: &Arc<Occupant>, history: HistoryRequest, is_renamed: bool) {
+        let Some(client) = self.clients.get(own.stream).filter(|_| self.has(own)) else {
+            return;
+        };
+        client.outbox.push_list(self.presences(at, own, is_renamed));
+        let said = at
+            .room
+            .history
+            .iter()
+            .rev()
+            .filter(|one| one.at >= history.since);
+        let mut said: Vec<u64> = said.take(history.most as usize).map(|one| one.id).collect();
+        said.reverse();
+        if !said.is_empty() {
+            client.outbox.push_history(said);
+        }
+        client.outbox.push(subject(at).into());
+    }
+
+    /// The presence of all occupants, ending with the client's self-presence.
+    fn presences(&self, at: &InRoom, own: &Arc<Occupant>, is_renamed: bool) -> List {
+        let (address, room, own) = (at.address.clone(), Arc::clone(at.room), Arc::clone(own));
+        let (jid, sees_jid) = (address.jid(), sees_jids(&room, &own));
+        let secret = self.service.room_secret(at.state);
+        let others: Vec<_> = room
+            .iter()
+            .filter(|one| one.serial != own.serial && is_shown(&room, one))
+            .cloned()
+            .collect();
+        let flags = [
+            (shows_jids(&room), 100),
+            (room.is_locked, 201),
+            (is_renamed, 210),
+        ];
+        let codes: Vec<u16> = flags
+            .iter()
+            .filter(|(is_so, _)| *is_so)
+            .map(|(_, code)| *code)
+            .collect();
+        let all = others.into_iter().chain([Arc::clone(&own)]);
+        Box::new(all.map(move |occupant| {
+            let id = occupant_id(&secret, &jid, &occupant.session.bare);
+            let is_own = occupant.serial == own.serial;
+            let presence = Presence {
+                address: &address,
+                occupant: &occupant,
+                id: &id,
+                is_available: true,
+                says: &occupant.presence,
+                codes: if is_own { &codes } else { &[] },
+                new_nick: None,
+                cause: &Cause::default(),
+            };
+            Outgoing::from(presence.write(sees_jid, is_own))
+        }))
+    }
+}
+
+fn codes(reason: LeaveReason) -> &'static [u16] {
+    match reason {
+        LeaveReason::Left => &[],
+        LeaveReason::NodeGone => &[333],
+        LeaveReason::Kicked => &[307],
+        LeaveReason::Banned => &[301],
+        LeaveReason::NoLongerMember => &[321],
+        LeaveReason::MembersOnly => &[322],
+    }
+}
+
+/// The status codes that announce a configuration change (§10.2.1).
+fn changes(before: &Settings, now: &Settings) -> Vec<u16> {
+    let is_log = before.log_enabled != now.log_enabled;
+    let log = is_log.then_some(if now.log_enabled { 170 } else { 171 });
+    let is_open = now.can_anyone_discover_jid;
+    let addresses = before.can_anyone_discover_jid != is_open;
+    let addresses = addresses.then_some(if is_open { 172 } else { 173 });
+    let others = Settings {
+        log_enabled: now.log_enabled,
+        can_anyone_discover_jid: is_open,
+        ..before.clone()
+    };
+    let others = (others != *now).then_some(104);
+    log.into_iter().chain(addresses).chain(others).collect()
+}
+
+/// A message from the room itself.
+fn message(address: &Address) -> Element {
+    Element::new("message", ns::CLIENT)
+        .with_attr("type", "groupchat")
+        .with_attr("from", address.jid().to_string())
+}
+
+/// The subject is always sent, even if it is empty (§7.2.15).
+fn subject(at: &InRoom) -> Element {
+    let (room, element) = (at.room, Element::new("subject", ns::CLIENT));
+    let Some(subject) = &room.subject else {
+        return message(at.address).with_child(element);
+    };
+    let by = subject.by.clone();
+    let from = Jid::new(at.address.jid(), by).to_string();
+    let delay = Element::new("delay", ns::DELAY)
+        .with_attr("from", at.address.jid().to_string())
+        .with_attr("stamp", subject.at.to_stamp());
+    let text = element.with_text(&*subject.text);
+    let message = message(at.address).with_attr("from", from);
+    message.with_child(text).with_child(delay)
+}
+
+fn destroyed(at: &InRoom, occupant: &Occupant) -> Element {
+    let item = Element::new("item", ns::MUC_USER)
+        .with_attr("affiliation", "none")
+        .with_attr("role", "none");
+    let reason = at.cause.reason.as_deref();
+    let reason = reason.map(|text| Element::new("reason", ns::MUC_USER).with_text(text));
+    let alternative = at.cause.alternative.as_ref().map(ToString::to_string);
+    let password = at.cause.password.as_ref();
+    let password =
+        password.map(|one| Element::new("password", ns::MUC_USER).with_text(one.expose()));
+    let destroy = Element::new("destroy", ns::MUC_USER)
+        .with_optional_attr("jid", alternative)
+        .with_children(password)
+        .with_children(reason);
+    let x = Element::new("x", ns::MUC_USER);
+    let from = Jid::new(at.address.jid(), Some(occupant.nick.clone()));
+    Element::new("presence", ns::CLIENT)
+        .with_attr("type", "unavailable")
+        .with_attr("from", from.to_string())
+        .with_child(x.with_child(item).with_child(destroy))
+}

@@ -1,0 +1,123 @@
+//! Groupchat messages, private messages and subject changes (XEP-0045 §7.4, §7.5, §8.1).
+
+use std::sync::Arc;
+
+use hearth_base::jid::Jid;
+use hearth_service::ServiceError;
+use hearth_service::messages::retraction::RETRACTION_TEXT;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::messages::{Handling, NewMessage, RoomText};
+use hearth_state::rooms::Occupant;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::{address, approvals, invitations, retraction};
+use crate::delivery::messages::{Fate, handling, has_hint, is_worth_storing};
+use crate::delivery::outbox::Outgoing;
+use crate::retraction::is_retraction;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// Handles a message whose spoofed elements have been stripped. It is the `number`th stanza of the
+/// session.
+pub async fn send(session: &Session, to: Jid, mut stanza: Element, number: u64) -> Fate {
+    let is_groupchat = stanza.attr("type") == Some("groupchat");
+    let refuse =
+        |condition: StanzaCondition| Fate::Done(StanzaError::new(condition).answer(&stanza));
+    if stanza.attr("type") == Some("error") {
+        return Fate::Done(None);
+    }
+    if is_groupchat && to.resource.is_some() {
+        return refuse(StanzaCondition::BadRequest);
+    }
+    if !is_groupchat && to.resource.is_none() {
+        let done = match approvals::send(session, &to, &stanza).await {
+            Ok(false) => invitations::send(session, &to, &stanza).await,
+            done => done.map(drop),
+        };
+        return Fate::Done(done.err().and_then(|error| error.answer(&stanza)));
+    }
+    // Only the room may assert an occupant's identity.
+    stanza.retain_children(|child| !child.is("x", ns::MUC_USER));
+    if let Err(error) = retraction::on_message(session, &to, &mut stanza).await {
+        return Fate::Done(error.answer(&stanza));
+    }
+    let child = |name| stanza.child(name, ns::CLIENT).map(|one| one.text().into());
+    let text = match (child("body"), child("subject")) {
+        (None, Some(subject)) if is_groupchat => Some(RoomText::Subject(subject)),
+        (Some(body), _) if is_groupchat => Some(RoomText::Body(body)),
+        (Some(_), _) => Some(RoomText::Private),
+        (None, _) if !is_worth_storing(&stanza) => None,
+        (None, _) if !is_groupchat => Some(RoomText::Private),
+        // The history keeps only messages with a body, and occupants who rejoin need the
+        // retraction.
+        (None, _) if is_retraction(&stanza) => Some(RoomText::Body(RETRACTION_TEXT.into())),
+        (None, _) => Some(RoomText::Body(Box::default())),
+    };
+    if !is_groupchat && let Err(error) = private(session, &to) {
+        return Fate::Done(error.answer(&stanza));
+    }
+    if !is_groupchat || text.is_none() {
+        stanza.push(session.occupant_id(&to.bare, &session.jid.bare));
+    }
+    if text.is_none() {
+        let sent = pass_on(session, &to, &stanza);
+        return Fate::Done(sent.err().and_then(|error| error.answer(&stanza)));
+    }
+    if !is_groupchat {
+        // Marks the message as a MUC private message for the recipient's clients (§7.5).
+        stanza.push(Element::new("x", ns::MUC_USER));
+    }
+    let handling = handling(&stanza);
+    let handling = Handling {
+        is_transient: handling.is_transient || has_hint(&stanza, "no-store"),
+        ..handling
+    };
+    stanza.remove_attr("from");
+    Fate::Logged(NewMessage {
+        number,
+        to,
+        stanza: StanzaText::new(stanza).as_str().into(),
+        handling,
+        room: text,
+    })
+}
+
+/// The sender's occupant JID and the recipients.
+type Exchange = Result<(Jid, Vec<Arc<Occupant>>), StanzaError>;
+
+fn all(session: &Session, to: &Jid) -> Exchange {
+    let (state, address) = (session.service().local(), address(to)?);
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let speaker = room.speaker(session.serial);
+    let speaker = speaker.map_err(ServiceError::Refused)?;
+    let from = Jid::new(address.jid(), Some(speaker.nick.clone()));
+    Ok((from, room.iter().cloned().collect()))
+}
+
+fn private(session: &Session, to: &Jid) -> Exchange {
+    let (state, address) = (session.service().local(), address(to)?);
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let sender = room.private_sender(session.serial);
+    let sender = sender.map_err(ServiceError::Refused)?;
+    let from = Jid::new(address.jid(), Some(sender.nick.clone()));
+    let others = session.others(&state, room, &from, to, StanzaKind::Message)?;
+    Ok((from, others))
+}
+
+/// Sends a message that is not stored to the current occupants. Delivery is best effort.
+fn pass_on(session: &Session, to: &Jid, stanza: &Element) -> Result<(), StanzaError> {
+    let state = session.service().local();
+    let (from, recipients) = match &to.resource {
+        None => all(session, to)?,
+        Some(_) => private(session, to)?,
+    };
+    let recipients = recipients.iter();
+    let sessions = recipients.filter_map(|one| state.sessions.get(&one.session));
+    let sessions: Vec<_> = sessions.cloned().collect();
+    let stanza = stanza.clone().with_attr("from", from.to_string());
+    session.server.deliver(&sessions, &Outgoing::from(stanza));
+    Ok(())
+}

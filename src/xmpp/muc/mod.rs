@@ -1,0 +1,110 @@
+//! Multi-user chat (MUC, XEP-0045).
+//!
+//! Every node has all occupants and messages, in the same order. So each node notifies its own
+//! clients from the log, and no node owns a room.
+
+mod appointments;
+mod approvals;
+mod configuration;
+mod disco;
+mod events;
+mod invitations;
+mod messages;
+mod moderation;
+mod occupant;
+mod presence;
+mod registration;
+mod requests;
+mod retraction;
+mod search;
+mod vcard;
+
+use std::sync::Arc;
+
+pub use events::InRoom;
+use hearth_base::jid::{BareJid, Jid, Resource};
+use hearth_state::blocks::StanzaKind;
+use hearth_state::rooms::{Address, Occupant, Room};
+use hearth_state::{State, sessions};
+use hearth_xml::Element;
+pub use messages::send;
+pub use occupant::with_jid;
+use occupant::{id_element, occupant_id};
+pub use presence::{leave_all, set};
+pub use requests::answer;
+
+use super::blocking::check_recipient;
+use super::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// Whether a JID belongs to a MUC service.
+pub fn is_room(state: &State, to: &Jid) -> bool {
+    state.services.get(to.domain()).is_some()
+}
+
+/// Whether another of the sender's sessions receives a carbon of a message. For a MUC private
+/// message, only sessions that are in the room under the same nickname do (XEP-0280 §6.1).
+pub fn shares(state: &State, to: &Jid, from: &Jid, other: &sessions::Session) -> bool {
+    let name = to.node().unwrap_or_default();
+    let Some(room) = state.rooms.get(to.domain(), name) else {
+        return true;
+    };
+    let own = room.iter().find(|one| one.session == *from);
+    let other = room.occupant(other.serial);
+    own.zip(other)
+        .is_some_and(|(own, other)| own.nick == other.nick)
+}
+
+fn address(to: &Jid) -> Result<Address, StanzaError> {
+    let room = to.bare.localpart();
+    Ok(Address {
+        service: to.bare.to_domain(),
+        room: room.ok_or(StanzaCondition::ServiceUnavailable)?,
+    })
+}
+
+/// Parses a nickname. Blank ones are rejected, because they would be invisible (§17.1).
+fn nickname(text: &str) -> Option<Resource> {
+    let nick = Resource::parse(text).ok();
+    nick.filter(|nick| !nick.trim().is_empty())
+}
+
+impl Session {
+    /// A user's `<occupant-id/>` in a room (XEP-0421).
+    pub fn occupant_id(&self, room: &BareJid, user: &BareJid) -> Element {
+        let service = self.service();
+        let secret = service.room_secret(&service.local());
+        id_element(&occupant_id(&secret, room, user))
+    }
+
+    /// The client's occupant JID, if it is in the room.
+    fn in_room(&self, state: &State, address: &Address) -> Option<Jid> {
+        let room = state.rooms.get(&address.service, &address.room)?;
+        let occupant = room.occupant(self.serial)?;
+        Some(Jid::new(address.jid(), Some(occupant.nick.clone())))
+    }
+
+    /// The sessions of the occupant `to`, for a stanza from this client's occupant JID `own`.
+    /// Neither side may block the other's occupant JID (XEP-0191), and the privacy lists of all
+    /// those sessions must allow this kind of stanza.
+    fn others(
+        &self,
+        state: &State,
+        room: &Room,
+        own: &Jid,
+        to: &Jid,
+        kind: StanzaKind,
+    ) -> Result<Vec<Arc<Occupant>>, StanzaError> {
+        let nick = to.resource.as_deref().unwrap_or_default();
+        let others: Vec<_> = room.named(nick).cloned().collect();
+        if others.is_empty() {
+            return Err(StanzaCondition::ItemNotFound.into());
+        }
+        check_recipient(self, to)?;
+        let allows = |one: &Arc<Occupant>| state.privacy_allows(&one.session, own, kind);
+        match others.iter().all(allows) {
+            true => Ok(others),
+            false => Err(StanzaCondition::ServiceUnavailable.into()),
+        }
+    }
+}

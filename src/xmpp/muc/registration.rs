@@ -1,0 +1,91 @@
+//! Registering with a room to become a member and reserve a nickname (XEP-0045 §7.10, §7.12).
+
+use std::sync::Arc;
+
+use hearth_base::jid::{Jid, Resource};
+use hearth_state::State;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::rooms::Registration;
+use hearth_xml::forms::{Submitted, offer};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::approvals::{NICK, membership_question};
+use super::{address, nickname};
+use crate::caps::identity;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// The disco node at which a client queries its reserved nickname.
+pub const RESERVED_NICK: &str = "x-roomuser-item";
+
+/// Returns the registration form and the user's current registration, if any.
+pub fn get(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
+    let address = address(to)?;
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let user = &session.jid.bare;
+    let affiliation = hearth_service::rooms::affiliation(state, room, user);
+    let may = room.settings.registration_enabled && !room.is_locked;
+    if !may || affiliation == Some(Affiliation::Outcast) {
+        return Err(StanzaCondition::NotAllowed.into());
+    }
+    let own = room.affiliations.nick(user).map(ToString::to_string);
+    let registered = own.as_ref().map(|nick| {
+        let username = Element::new("username", ns::REGISTER).with_text(nick.clone());
+        [Element::new("registered", ns::REGISTER), username]
+    });
+    let required = Element::new("required", ns::DATA);
+    let nick = offer(NICK, "text-single", "Nickname", &[], &[]);
+    let nick = nick.with_children(own.map(|nick| Element::new("value", ns::DATA).with_text(nick)));
+    let form = Element::new("x", ns::DATA)
+        .with_attr("type", "form")
+        .with_child(Element::new("title", ns::DATA).with_text("Registration with the room"))
+        .with_child(offer("FORM_TYPE", "hidden", "", &[ns::MUC_REGISTER], &[]))
+        .with_child(nick.with_child(required));
+    let query = Element::new("query", ns::REGISTER);
+    let query = query.with_children(registered.into_iter().flatten());
+    Ok(query.with_child(form))
+}
+
+/// Registers or unregisters the user.
+pub async fn set(session: &Session, to: &Jid, query: &Element) -> Result<(), StanzaError> {
+    let address = address(to)?;
+    let nick = match query.child("remove", ns::REGISTER) {
+        Some(_) => None,
+        None => Some(wanted(query)?),
+    };
+    let user = session.jid.bare.clone();
+    let question = nick.as_ref().map(|nick| {
+        let question = membership_question(&user, nick);
+        Arc::from(StanzaText::new(question).as_str())
+    });
+    let registration = Registration {
+        address,
+        user,
+        nick,
+        question: question.unwrap_or_default(),
+    };
+    Ok(session.service().register_with_room(registration).await?)
+}
+
+fn wanted(query: &Element) -> Result<Resource, StanzaError> {
+    let form = Submitted::within(query).ok_or(StanzaCondition::BadRequest)?;
+    let is_it = form
+        .first("FORM_TYPE")
+        .is_none_or(|kind| kind == ns::MUC_REGISTER);
+    let nick = form.first(NICK).filter(|_| is_it);
+    let nick = nick.ok_or(StanzaCondition::BadRequest)?;
+    nickname(&nick).ok_or_else(|| StanzaCondition::NotAcceptable.into())
+}
+
+/// The nickname that is reserved for the client.
+pub fn reserved_nick(session: &Session, state: &State, to: &Jid) -> Result<Element, StanzaError> {
+    let address = address(to)?;
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let nick = room.affiliations.nick(&session.jid.bare);
+    let nick = nick.map(|nick| identity("conference", "text").with_attr("name", nick.to_string()));
+    let query = Element::new("query", ns::DISCO_INFO).with_attr("node", RESERVED_NICK);
+    Ok(query.with_children(nick))
+}

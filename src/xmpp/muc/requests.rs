@@ -1,0 +1,315 @@
+//! IQs to a chat service, a room, or an occupant (XEP-0045 §6, §17.3).
+
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::archive::Owner;
+use hearth_service::pubsub::has_vcards;
+use hearth_service::rooms::affiliation;
+use hearth_service::search::offers_rooms;
+use hearth_state::State;
+use hearth_state::affiliations::Affiliation;
+use hearth_state::blocks::StanzaKind;
+use hearth_state::rooms::{Occupant, Role, Room};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::occupant::{occupant_id, shows_jids};
+use super::{address, configuration, disco, moderation, registration, retraction, search, vcard};
+use crate::caps::{identity, info};
+use crate::iq::{Answer, ArchiveRequest, give, vcard_of};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+const SERVICE: &[&str] = &[
+    ns::DISCO_INFO,
+    ns::DISCO_ITEMS,
+    ns::MUC,
+    ns::PING,
+    ns::OCCUPANT_ID,
+    ns::PAGES,
+];
+
+/// Handles or forwards an IQ. Results and errors are routed to the occupant they are addressed to.
+pub async fn answer(session: &Session, to: &Jid, stanza: &Element) -> Option<Element> {
+    let is_request = matches!(stanza.attr("type"), Some("get" | "set"));
+    let answered = match (&to.resource, is_request) {
+        (Some(_), _) => to_occupant(session, to, stanza, is_request).await,
+        (None, true) => respond(session, to, stanza).await.map(Some),
+        (None, false) => Ok(None),
+    };
+    match answered {
+        Ok(payload) => payload.and_then(|payload| give(session, stanza, payload)),
+        Err(error) if is_request => error.answer(stanza),
+        Err(_) => None,
+    }
+}
+
+async fn respond(session: &Session, to: &Jid, stanza: &Element) -> Answer {
+    let payload = stanza
+        .children()
+        .next()
+        .ok_or(StanzaCondition::BadRequest)?;
+    let is_set = stanza.attr("type") == Some("set");
+    let state = session.service().local();
+    match (payload.name(), payload.namespace(), is_set) {
+        ("ping", ns::PING, false) => Ok(None),
+        ("query", ns::DISCO_INFO, false) => match payload.attr("node") {
+            None => describe(&state, to).map(Some),
+            Some(registration::RESERVED_NICK) => {
+                registration::reserved_nick(session, &state, to).map(Some)
+            }
+            Some(_) => Err(StanzaCondition::ItemNotFound.into()),
+        },
+        ("query", ns::REGISTER, false) => registration::get(session, &state, to).map(Some),
+        ("query", ns::REGISTER, true) => {
+            registration::set(session, to, payload).await?;
+            Ok(None)
+        }
+        ("query", ns::DISCO_ITEMS, false) => disco::items(session, &state, to, payload).map(Some),
+        ("search", ns::ROOM_SEARCH, false) if offers_rooms(&state) => {
+            search::answer(session, to, payload).await
+        }
+        ("vCard", ns::VCARD, false) if has_vcards(&state) => vcard::get(session, &state, to).await,
+        ("vCard", ns::VCARD, true) if has_vcards(&state) => {
+            vcard::set(session, to, payload).await?;
+            Ok(None)
+        }
+        ("query", ns::MUC_ADMIN, false) => moderation::list(session, to, payload).map(Some),
+        ("query", ns::MUC_ADMIN, true) => {
+            moderation::change(session, to, payload).await?;
+            Ok(None)
+        }
+        ("moderate", ns::MODERATE, true) | ("apply-to", ns::FASTEN, true) => {
+            retraction::moderate(session, to, payload).await?;
+            Ok(None)
+        }
+        ("query", ns::MUC_OWNER, false) => configuration::get(session, to).map(Some),
+        ("query", ns::MUC_OWNER, true) => {
+            configuration::set(session, to, payload).await?;
+            Ok(None)
+        }
+        (name, ns::ARCHIVE, is_set) => {
+            let (room, owner, shows_senders) = archive(session, &state, to)?;
+            let request = ArchiveRequest {
+                session,
+                payload,
+                owner,
+                address: &room,
+                shows_senders,
+            };
+            match name {
+                "query" => request.answer(is_set).await,
+                "metadata" if !is_set => request.metadata().await,
+                _ => Err(StanzaCondition::BadRequest.into()),
+            }
+        }
+        _ => Err(StanzaCondition::ServiceUnavailable.into()),
+    }
+}
+
+/// The room's archive, if the client may read it: a user who could not join must not read the
+/// messages. The last value is whether the client may see the senders' real JIDs.
+fn archive(
+    session: &Session,
+    state: &State,
+    to: &Jid,
+) -> Result<(BareJid, Owner, bool), StanzaError> {
+    let address = address(to)?;
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let (own, affiliation) = (
+        room.occupant(session.serial),
+        affiliation(state, room, &session.jid.bare),
+    );
+    let may = match affiliation {
+        Some(Affiliation::Outcast) => false,
+        Some(_) => true,
+        None => is_open(room) || own.is_some(),
+    };
+    if !may {
+        return Err(StanzaCondition::Forbidden.into());
+    }
+    let is_admin = matches!(affiliation, Some(Affiliation::Owner | Affiliation::Admin));
+    let is_moderator = is_admin || own.is_some_and(|own| own.role == Role::Moderator);
+    let jid = address.jid();
+    let owner = Owner::Room(jid.clone(), room.since);
+    Ok((jid, owner, is_moderator || shows_jids(room)))
+}
+
+/// Whether anyone can join.
+pub fn is_open(room: &Room) -> bool {
+    room.settings.needed_password().is_none() && !room.settings.members_only && !room.is_locked
+}
+
+/// `Some` with the result's payload if this node responds itself, `None` if it forwarded the IQ.
+type Payload = Result<Option<Option<Element>>, StanzaError>;
+
+async fn to_occupant(session: &Session, to: &Jid, stanza: &Element, is_request: bool) -> Payload {
+    let (state, address) = (session.service().local(), address(to)?);
+    let payload = stanza.children().next();
+    let room = state.rooms.get(&address.service, &address.room);
+    let own = session.in_room(&state, &address);
+    let Some((room, own)) = room.zip(own) else {
+        let discovery = [ns::DISCO_INFO, ns::DISCO_ITEMS];
+        let is_discovery = payload.is_some_and(|one| discovery.contains(&one.namespace()));
+        return Err(match is_discovery {
+            true => StanzaCondition::BadRequest.into(),
+            false => StanzaCondition::NotAcceptable.into(),
+        });
+    };
+    // Self-ping: the client checks whether it is still joined (XEP-0410).
+    if is_request && own == *to && payload.is_some_and(|one| one.is("ping", ns::PING)) {
+        return Ok(Some(None));
+    }
+    let id = stanza.attr("id").unwrap_or_default();
+    let (occupant, id) = match is_request {
+        true => {
+            let others = session.others(&state, room, &own, to, StanzaKind::Iq)?;
+            let first = others.into_iter().next();
+            let marked = mark(session, &state, &own, &session.jid) + id;
+            let shares = room
+                .named(own.resource.as_deref().unwrap_or_default())
+                .count()
+                > 1;
+            (first, if shares { marked } else { id.to_owned() })
+        }
+        false => asked(session, &state, room, to, id),
+    };
+    let occupant = occupant.ok_or(StanzaCondition::ItemNotFound)?;
+    if is_request && payload.is_some_and(|one| one.is("vCard", ns::VCARD)) {
+        return vcard_of(session, &state, &occupant.session.bare)
+            .await
+            .map(Some);
+    }
+    let forwarded = stanza
+        .clone()
+        .with_attr("id", id)
+        .with_attr("from", own.to_string())
+        .with_attr("to", occupant.session.to_string());
+    match session
+        .server
+        .deliver_to(&state, &occupant.session, &forwarded)
+    {
+        true => Ok(None),
+        false => Err(StanzaCondition::ServiceUnavailable.into()),
+    }
+}
+
+/// The prefix of a forwarded IQ's id when several clients share a nickname. It identifies the
+/// requesting client without revealing its JID.
+fn mark(session: &Session, state: &State, room: &Jid, client: &Jid) -> String {
+    let secret = session.service().room_secret(state);
+    occupant_id(&secret, &room.bare, &client.to_string()) + "-"
+}
+
+/// The client that an IQ response is for, and the original id of its request.
+fn asked(
+    session: &Session,
+    state: &State,
+    room: &Room,
+    to: &Jid,
+    id: &str,
+) -> (Option<Arc<Occupant>>, String) {
+    let nick = to.resource.as_deref().unwrap_or_default();
+    let mut clients = room.named(nick);
+    let own_id = |one: &Arc<Occupant>| {
+        let id = id.strip_prefix(&mark(session, state, to, &one.session))?;
+        Some((Some(Arc::clone(one)), id.to_owned()))
+    };
+    let marked = clients.find_map(own_id);
+    marked.unwrap_or_else(|| (room.named(nick).next().cloned(), id.to_owned()))
+}
+
+fn describe(state: &State, to: &Jid) -> Result<Element, StanzaError> {
+    let Ok(address) = address(to) else {
+        let service = state.services.get(to.domain());
+        let name = service.map_or("", |service| {
+            service.description.as_deref().unwrap_or(&service.name)
+        });
+        let identity = identity("conference", "text").with_attr("name", name);
+        let search = offers_rooms(state).then_some(ns::ROOM_SEARCH);
+        let vcards = has_vcards(state).then_some(ns::VCARD);
+        let features = SERVICE.iter().copied().chain(search).chain(vcards);
+        let features: Vec<_> = features.collect();
+        return Ok(info([identity], &features));
+    };
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let name = room
+        .settings
+        .natural_name
+        .as_deref()
+        .unwrap_or(&address.room);
+    let identity = identity("conference", "text").with_attr("name", name);
+    let mut features = features(room);
+    features.extend(retraction::features(state));
+    features.extend(has_vcards(state).then_some(ns::VCARD));
+    let facts = facts(room).with_children(vcard::pictures(state, &address));
+    Ok(info([identity], &features).with_child(facts))
+}
+
+fn features(room: &Room) -> Vec<&'static str> {
+    let settings = &room.settings;
+    let one_of = |is_so: bool, yes: &'static str, no: &'static str| if is_so { yes } else { no };
+    // Clients that see these features fetch the history from the archive.
+    let archive: &[&str] = match settings.log_enabled {
+        true => &[ns::ARCHIVE, ns::ARCHIVE_EXTENDED, ns::PAGES],
+        false => &[],
+    };
+    let mut features = vec![
+        ns::MUC,
+        ns::DISCO_INFO,
+        ns::OCCUPANT_ID,
+        ns::STANZA_ID,
+        ns::MUC_STABLE_ID,
+        ns::MUC_SELF_PING,
+        ns::REGISTER,
+        ns::MUC_REGISTER,
+        ns::MUC_REQUEST,
+        one_of(settings.public, "muc_public", "muc_hidden"),
+        one_of(settings.persistent, "muc_persistent", "muc_temporary"),
+        one_of(settings.members_only, "muc_membersonly", "muc_open"),
+        one_of(settings.moderated, "muc_moderated", "muc_unmoderated"),
+        one_of(
+            settings.needed_password().is_some(),
+            "muc_passwordprotected",
+            "muc_unsecured",
+        ),
+        one_of(
+            settings.can_anyone_discover_jid,
+            "muc_nonanonymous",
+            "muc_semianonymous",
+        ),
+    ];
+    features.extend(archive);
+    features
+}
+
+fn facts(room: &Room) -> Element {
+    let field = |name: &str, kind: &str, text: String| {
+        let value = Element::new("value", ns::DATA).with_text(text);
+        Element::new("field", ns::DATA)
+            .with_attr("var", name)
+            .with_attr("type", kind)
+            .with_child(value)
+    };
+    let description = room.settings.description.as_deref().unwrap_or_default();
+    let subject = room.subject.as_ref().map_or("", |subject| &*subject.text);
+    let fields = [
+        field("FORM_TYPE", "hidden", ns::MUC_ROOM_INFO.into()),
+        field(
+            "muc#roominfo_description",
+            "text-single",
+            description.into(),
+        ),
+        field("muc#roominfo_subject", "text-single", subject.into()),
+        field(
+            "muc#roominfo_occupants",
+            "text-single",
+            room.iter().count().to_string(),
+        ),
+    ];
+    let form = Element::new("x", ns::DATA).with_attr("type", "result");
+    form.with_children(fields)
+}

@@ -1,0 +1,171 @@
+//! Retraction in rooms: by the author (XEP-0424), and by a moderator (XEP-0425) in the current form or
+//! in version 0.2, which uses fastening. Notices and tombstones have the elements of both versions.
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Jid;
+use hearth_service::ServiceError;
+use hearth_service::messages::retraction::{Conversation, Request, has_tombstones};
+use hearth_state::State;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+use uuid::Uuid;
+
+use super::address;
+use crate::retraction::{self, is_retraction};
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// The longest reason for a moderation, in bytes.
+const REASON_MAX: usize = 1024;
+
+pub fn features(state: &State) -> impl Iterator<Item = &'static str> + use<> {
+    let moderation = has_tombstones(state).then_some([ns::MODERATE, ns::MODERATE_0]);
+    let retraction = retraction::features(state).iter().copied();
+    retraction.chain(moderation.into_iter().flatten())
+}
+
+/// Rejects an occupant's message that imitates a moderation notice or a tombstone, and executes a
+/// retraction.
+pub async fn on_message(
+    session: &Session,
+    to: &Jid,
+    stanza: &mut Element,
+) -> Result<(), StanzaError> {
+    if stanza.children().any(is_or_has_reserved) {
+        let error = StanzaError::new(StanzaCondition::Forbidden);
+        return Err(error.with_text("only the room can send moderation notices and tombstones"));
+    }
+    if !is_retraction(stanza) {
+        return Ok(());
+    }
+    if to.resource.is_some() {
+        let conversation = Conversation::Private(to.bare.clone());
+        return session.retract(stanza, conversation).await;
+    }
+    // The occupants must learn of the retraction, so the author has to be able to speak.
+    let (state, address) = (session.service().read().await?, address(to)?);
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    room.speaker(session.serial)
+        .map_err(ServiceError::Refused)?;
+    session.retract(stanza, Conversation::Room(address)).await
+}
+
+fn is_or_has_reserved(element: &Element) -> bool {
+    is_reserved(element) || element.children().any(is_reserved)
+}
+
+fn is_reserved(element: &Element) -> bool {
+    match element.namespace() {
+        ns::MODERATE | ns::MODERATE_0 => true,
+        ns::RETRACT | ns::RETRACT_0 => element.name() == "retracted",
+        _ => false,
+    }
+}
+
+/// Executes a moderator's request, whose payload is `<moderate/>` or `<apply-to/>`.
+pub async fn moderate(session: &Session, to: &Jid, payload: &Element) -> Result<(), StanzaError> {
+    let (stanza_id, reason) = parse(payload)?;
+    let (service, address) = (session.service(), address(to)?);
+    let state = service.local();
+    if !has_tombstones(&state) {
+        let error = StanzaError::new(StanzaCondition::FeatureNotImplemented);
+        return Err(
+            error.with_text("moderation needs format 3; finish the cluster's upgrade first")
+        );
+    }
+    let room = state.rooms.get(&address.service, &address.room);
+    let room = room.ok_or(StanzaCondition::ItemNotFound)?;
+    let moderator = room.moderator(session.serial);
+    let moderator = moderator.map_err(ServiceError::Refused)?;
+    let moderation = Moderation {
+        by: Jid::new(address.jid(), Some(moderator.nick.clone())),
+        occupant_id: session.occupant_id(&to.bare, &session.jid.bare),
+        reason,
+        notice_id: Uuid::new_v4().to_string(),
+    };
+    let request = Request {
+        by: session.jid.clone(),
+        serial: session.serial,
+        conversation: Conversation::Room(address),
+        markers: moderation.markers(),
+    };
+    let notice = StanzaText::new(moderation.notice(&stanza_id));
+    let moderated = service.moderate_message(request, stanza_id, notice.as_str().into());
+    Ok(Box::pin(moderated).await?)
+}
+
+/// The stanza id and the reason of a request.
+fn parse(payload: &Element) -> Result<(String, Option<String>), StanzaError> {
+    let (moderate, retract) = match payload.namespace() {
+        ns::FASTEN => (payload.child("moderate", ns::MODERATE_0), ns::RETRACT_0),
+        _ => (Some(payload), ns::RETRACT),
+    };
+    let moderate = moderate.filter(|one| one.child("retract", retract).is_some());
+    let Some((moderate, id)) = moderate.zip(payload.attr("id")) else {
+        let error = StanzaError::new(StanzaCondition::BadRequest);
+        return Err(error.with_text("a moderation needs a stanza id and a <retract/> element"));
+    };
+    let reason = moderate.child("reason", moderate.namespace());
+    let reason = reason.map(|reason| reason.text().into_owned());
+    if reason.as_ref().is_some_and(|text| text.len() > REASON_MAX) {
+        let error = StanzaError::new(StanzaCondition::NotAcceptable);
+        return Err(error.with_text(format!("the reason is longer than {REASON_MAX} bytes")));
+    }
+    Ok((id.trim().to_owned(), reason.filter(|text| !text.is_empty())))
+}
+
+struct Moderation {
+    /// The moderator's occupant JID.
+    by: Jid,
+    occupant_id: Element,
+    reason: Option<String>,
+    notice_id: String,
+}
+
+impl Moderation {
+    fn moderated(&self, namespace: &'static str) -> Element {
+        Element::new("moderated", namespace)
+            .with_attr("by", self.by.to_string())
+            .with_child(self.occupant_id.clone())
+    }
+
+    fn reason(&self, namespace: &'static str) -> Option<Element> {
+        let reason = self.reason.as_deref()?;
+        Some(Element::new("reason", namespace).with_text(reason))
+    }
+
+    /// The current version puts `<moderated/>` into `<retract/>` or `<retracted/>`.
+    fn current(&self, action: Element) -> Element {
+        let action = action.with_child(self.moderated(ns::MODERATE));
+        action.with_children(self.reason(ns::RETRACT))
+    }
+
+    /// Version 0.2 nests them the other way round.
+    fn legacy(&self, action: Element) -> Element {
+        let moderated = self.moderated(ns::MODERATE_0).with_child(action);
+        moderated.with_children(self.reason(ns::MODERATE_0))
+    }
+
+    fn notice(&self, stanza_id: &str) -> Element {
+        let retract = Element::new("retract", ns::RETRACT).with_attr("id", stanza_id);
+        let fastened = Element::new("apply-to", ns::FASTEN)
+            .with_attr("id", stanza_id)
+            .with_child(self.legacy(Element::new("retract", ns::RETRACT_0)));
+        Element::new("message", ns::CLIENT)
+            .with_attr("type", "groupchat")
+            .with_attr("id", &*self.notice_id)
+            .with_child(self.current(retract))
+            .with_child(fastened)
+    }
+
+    fn markers(&self) -> Vec<Element> {
+        let stamp = Timestamp::now().to_stamp();
+        let retracted =
+            |namespace| Element::new("retracted", namespace).with_attr("stamp", &*stamp);
+        vec![
+            self.current(retracted(ns::RETRACT).with_attr("id", &*self.notice_id)),
+            self.legacy(retracted(ns::RETRACT_0)),
+        ]
+    }
+}

@@ -1,0 +1,44 @@
+//! Room vCards, which hold the room's avatar (XEP-0486).
+
+use hearth_base::jid::Jid;
+use hearth_service::pubsub::pictures_of;
+use hearth_state::State;
+use hearth_state::rooms::Address;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::address;
+use crate::iq::Answer;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// Returns the vCard to anyone who knows the room's JID, or an empty vCard if there is none.
+pub async fn get(session: &Session, state: &State, to: &Jid) -> Answer {
+    let address = address(to)?;
+    let room = state.rooms.get(&address.service, &address.room);
+    room.ok_or(StanzaCondition::ItemNotFound)?;
+    let Some(stored) = session.service().room_vcard(state, &address).await? else {
+        return Ok(Some(Element::new("vCard", ns::VCARD)));
+    };
+    let vcard = Element::stored(&stored).map_err(|_| StanzaCondition::InternalServerError)?;
+    Ok(Some(vcard))
+}
+
+/// Replaces the vCard for an owner. An empty one removes it.
+pub async fn set(session: &Session, to: &Jid, vcard: &Element) -> Result<(), StanzaError> {
+    let is_empty = vcard.children().next().is_none();
+    let text = (!is_empty).then(|| vcard.to_string());
+    let (service, by) = (session.service(), session.jid.bare.clone());
+    Ok(service.set_room_vcard(address(to)?, by, text).await?)
+}
+
+/// The avatar hash (SHA-1) field of the room's disco#info form.
+pub fn pictures(state: &State, address: &Address) -> Option<Element> {
+    let value = |digest: &str| Element::new("value", ns::DATA).with_text(digest);
+    let mut values = pictures_of(state, address).map(value).peekable();
+    values.peek()?;
+    let field = Element::new("field", ns::DATA)
+        .with_attr("var", "muc#roominfo_avatarhash")
+        .with_attr("type", "text-multi");
+    Some(field.with_children(values))
+}

@@ -1,0 +1,329 @@
+//! Dispatches PubSub events to the local clients, in log order.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::pubsub::access::admit;
+use hearth_service::pubsub::config_form::form;
+use hearth_service::pubsub::vcard4;
+use hearth_service::rosters::visibility::{is_granted, watchers};
+use hearth_state::blocks::StanzaKind;
+use hearth_state::pubsub::config::BOOKMARKS;
+use hearth_state::pubsub::{Address, Host, Item, News, Notice, SendLast, Subscription};
+use hearth_state::sessions::Session;
+use hearth_state::{Event, State};
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::interests::{Listener, Table};
+use super::notifications::{Notification, People, Told, due, message};
+use super::subscribers::subscription;
+use crate::delivery::outbox::Outgoing;
+use crate::roster::PushId;
+use crate::server::Server;
+use crate::session::clients::Client;
+
+/// Payloads up to this size are serialized once and shared by all recipients' queues. Larger ones
+/// are loaded by each connection when they reach the front of its queue.
+const SHARED_MAX: u32 = 16 * 1024;
+/// The maximum number of subscribed nodes that send their last item when a client becomes
+/// available.
+const NODES_MAX: usize = 1000;
+
+/// The recipients of a notification by stream id, and whether each may see the presence of the
+/// node's account.
+type Audience = BTreeMap<u64, (Arc<Client>, bool)>;
+
+impl Server {
+    /// Notifies clients of a change to a node. `later` holds the subsequent events of the batch.
+    pub fn tell_node(&self, state: &State, notice: &Notice, id: PushId, later: &[(u64, Event)]) {
+        let Notice {
+            address,
+            node,
+            news,
+        } = notice;
+        let Some(from) = address.host.jid(self.service.domain()) else {
+            return;
+        };
+        let name = &*address.node;
+        let about = |what| Element::new(what, ns::PUBSUB_EVENT).with_attr("node", name);
+        let event = match news {
+            News::Published(Some((item, payload))) => {
+                self.tell_item(state, notice, (item, payload), id);
+                None
+            }
+            News::Published(None) => Some(about("items")),
+            News::Retracted(ids) => {
+                let gone = |id: &Arc<str>| {
+                    Element::new("retract", ns::PUBSUB_EVENT).with_attr("id", &**id)
+                };
+                Some(about("items").with_children(ids.iter().map(gone)))
+            }
+            News::Purged => Some(about("purge")),
+            News::Deleted => Some(about("delete")),
+            News::Configured => {
+                let config = node.config.includes_payloads;
+                let config = config.then(|| form(&node.config, "result"));
+                Some(about("configuration").with_children(config))
+            }
+            News::Subscription {
+                jid,
+                subscription,
+                is_own,
+            } => return self.tell_subscriber(state, notice, (jid, *subscription, *is_own)),
+        };
+        if let Some(event) = event {
+            let message = message(&from, node.config.is_headline, event);
+            let outgoing = Outgoing::from(message.with_attr("id", id.to_string()));
+            for (client, _) in self.audience_of(state, notice).into_values() {
+                client.outbox.push(outgoing.clone());
+            }
+        }
+        if *address.node == *BOOKMARKS {
+            self.tell_bookmark_list(address, &from, later);
+        }
+    }
+
+    fn tell_item(
+        &self,
+        state: &State,
+        notice: &Notice,
+        (item, payload): (&Arc<Item>, &Arc<str>),
+        id: PushId,
+    ) {
+        let Notice { address, node, .. } = notice;
+        let domain = self.service.domain();
+        let audience = self.audience_of(state, notice);
+        let Some(from) = address.host.jid(domain).filter(|_| !audience.is_empty()) else {
+            return;
+        };
+        let by = item.publisher.as_ref().unwrap_or(&from);
+        let mut sessions = state.sessions.of(by.node().unwrap_or_default());
+        let publisher = sessions.find(|one| one.serial == item.session);
+        let publisher = publisher.map(|session| session.jid.clone());
+        let (near, far): (Vec<_>, Vec<_>) = audience.into_values().partition(|(_, sees)| *sees);
+        for (clients, publisher) in [(near, publisher), (far, None)] {
+            if clients.is_empty() {
+                continue;
+            }
+            let told = Told {
+                address: address.clone(),
+                node: Arc::clone(node),
+                item: Arc::clone(item),
+                id: id.to_string(),
+                publisher,
+                is_old: false,
+            };
+            let is_view = vcard4::owner(state, address).is_some();
+            if is_view || item.size > SHARED_MAX && node.config.persists {
+                let told = Notification::Item(told.into());
+                for (client, _) in clients {
+                    client.outbox.push_notification(told.clone());
+                }
+                continue;
+            }
+            let outgoing = Outgoing::to_client(told.write(&from, payload).into());
+            for (client, _) in clients {
+                client.outbox.push_event(outgoing.clone());
+            }
+        }
+    }
+
+    /// The recipients: the interested clients of the account and of its contacts, and the explicit
+    /// subscribers.
+    fn audience_of(&self, state: &State, notice: &Notice) -> Audience {
+        self.audience_with(state, notice, Listener::wants_own)
+    }
+
+    /// `wants_own` selects among the clients of the account itself.
+    pub(super) fn audience_with(
+        &self,
+        state: &State,
+        notice: &Notice,
+        wants_own: fn(&Listener, &str) -> bool,
+    ) -> Audience {
+        let Notice {
+            address,
+            node,
+            news,
+        } = notice;
+        let domain = self.service.domain();
+        let mut table = self.interests.lock();
+        if let News::Published(Some((item, _))) = news {
+            table.set_next(item.number + 1);
+        }
+        let mut audience = Audience::new();
+        let mut add = |client: &Arc<Client>, sees| {
+            let new = || (Arc::clone(client), sees);
+            audience.entry(client.stream).or_insert_with(new);
+        };
+        let Some(host) = address.host.jid(domain) else {
+            return audience;
+        };
+        let from = Jid::from(host.clone());
+        let is_admitted = |who: &BareJid| admit(state, domain, (address, node), who).is_ok();
+        if address.host != Host::Service {
+            let owner = &host;
+            let own = table.of(owner).iter();
+            let own = own.filter(|one| wants_own(one, &address.node));
+            own.for_each(|one| add(&one.client, true));
+            for who in contacts(&table, state, owner) {
+                let all = table.of(who).iter();
+                let mut all = all.filter(|one| one.wants(&address.node)).peekable();
+                if all.peek().is_some() && is_admitted(who) {
+                    all.for_each(|one| add(&one.client, true));
+                }
+            }
+        }
+        for (jid, how) in node.subscriptions() {
+            let clients = match how {
+                Subscription::Subscribed => self.clients_for(&table, state, &jid),
+                Subscription::Pending => continue,
+            };
+            if !clients.is_empty() && is_admitted(&jid.bare) {
+                clients.iter().for_each(|client| add(client, false));
+            }
+        }
+        audience.retain(|_, (client, _)| accepts_messages(state, client, &from));
+        audience
+    }
+
+    /// A subscriber's clients on this cluster node.
+    fn clients_for(&self, table: &Table, state: &State, jid: &Jid) -> Vec<Arc<Client>> {
+        if jid.resource.is_some() {
+            let session = state.sessions.get(jid);
+            return session
+                .and_then(|one| self.client_here(one))
+                .into_iter()
+                .collect();
+        }
+        let clients = table.of(&jid.bare).iter();
+        clients.map(|one| Arc::clone(&one.client)).collect()
+    }
+
+    /// Notifies a subscriber of an owner's decision on their subscription. A new subscriber
+    /// receives the last item.
+    fn tell_subscriber(
+        &self,
+        state: &State,
+        notice: &Notice,
+        (jid, how, is_own): (&Jid, Option<Subscription>, bool),
+    ) {
+        let Notice { address, node, .. } = notice;
+        let clients = self.clients_for(&self.interests.lock(), state, jid);
+        let Some(from) = address.host.jid(self.service.domain()) else {
+            return;
+        };
+        if !is_own {
+            let event = subscription(ns::PUBSUB_EVENT, &address.node, jid, how);
+            let outgoing = Outgoing::from(message(&from, false, event));
+            let from = Jid::from(from);
+            for client in clients
+                .iter()
+                .filter(|one| accepts_messages(state, one, &from))
+            {
+                client.outbox.push(outgoing.clone());
+            }
+        }
+        let profile =
+            vcard4::owner(state, address).and_then(|_| vcard4::shown_node(state, address));
+        let newest = profile.as_ref().unwrap_or(node).items().last();
+        let sends = how == Some(Subscription::Subscribed)
+            && node.config.notifies
+            && node.config.send_last != SendLast::Never;
+        if let Some(item) = newest.filter(|_| sends) {
+            let told = Notification::Item(Told::old(address, node, item));
+            for client in &clients {
+                client.outbox.push_notification(told.clone());
+            }
+        }
+    }
+
+    /// Notifies legacy clients of changed bookmarks, once per batch of events.
+    fn tell_bookmark_list(&self, address: &Address, owner: &BareJid, later: &[(u64, Event)]) {
+        let is_it = |event: &Event| match event {
+            Event::PubSub(other) => other.address == *address,
+            _ => false,
+        };
+        if later.iter().any(|(_, event)| is_it(event)) {
+            return;
+        }
+        let table = self.interests.lock();
+        let clients = table.of(owner).iter();
+        for one in clients.filter(|one| one.wants(ns::BOOKMARK_LIST)) {
+            let list = Notification::BookmarkList;
+            one.client.outbox.push_notification(list);
+        }
+    }
+
+    /// Unregisters a client that has become unavailable.
+    pub fn unlist_client(&self, session: &Session) {
+        if session.node == self.service.parts.node {
+            let mut table = self.interests.lock();
+            table.remove(&session.jid.bare, session.stream);
+        }
+    }
+
+    /// Registers a client that has become available, and sends it the last items of its
+    /// subscriptions.
+    pub fn list_client(&self, state: &State, session: &Session) {
+        let Some(client) = self.client_here(session) else {
+            return;
+        };
+        let own = &session.jid.bare;
+        let mut table = self.interests.lock();
+        table.add(own, Arc::clone(&client));
+        let next = table.next();
+        drop(table);
+        let domain = self.service.domain();
+        // Items from contacts' nodes are sent once the client's interest is known.
+        let is_far = |address: &Address| match address.host {
+            Host::Service | Host::Room(_) => true,
+            Host::Account(_) => {
+                let owner = address.host.jid(domain);
+                owner.is_some_and(|owner| owner != *own && !is_granted(state, own, &owner))
+            }
+        };
+        let own_jids = [Jid::from(own.clone()), session.jid.clone()];
+        let nodes = state.pubsub.naming(own).filter(|(address, node)| {
+            let is_subscribed = |jid| node.subscription(jid) == Some(Subscription::Subscribed);
+            node.config.send_last == SendLast::OnPresence
+                && node.config.notifies
+                && own_jids.iter().any(is_subscribed)
+                && is_far(address)
+                && admit(state, domain, (address, node), own).is_ok()
+        });
+        for (address, node) in nodes.take(NODES_MAX) {
+            let node = &vcard4::shown_node(state, address).unwrap_or_else(|| Arc::clone(node));
+            if let Some(item) = node.items().last().filter(|item| item.number < next) {
+                let told = Told::old(address, node, item);
+                client.outbox.push_notification(Notification::Item(told));
+            }
+        }
+    }
+
+    /// Sends a client the last items of contacts that have become visible to it.
+    pub fn introduce(&self, client: &Client, own: &BareJid, contacts: People) {
+        let gained = self.interests.lock().wishes(own, client.stream);
+        if let Some(gained) = gained {
+            let all = due(&self.service, own, gained, contacts);
+            client.outbox.push_notifications(Box::new(all));
+        }
+    }
+}
+
+/// Whether the privacy list of a client allows notifications from a service or an account.
+fn accepts_messages(state: &State, client: &Client, from: &Jid) -> bool {
+    let session = client.session.get();
+    session.is_none_or(|(jid, _)| state.privacy_allows(jid, from, StanzaKind::Message))
+}
+
+/// The account's presence subscribers that may have clients here.
+fn contacts<'s>(table: &'s Table, state: &'s State, owner: &'s BareJid) -> Vec<&'s BareJid> {
+    let here = table.people();
+    match watchers(state, owner, here.len()) {
+        Some(all) => all.into_iter().collect(),
+        None => here.filter(|who| is_granted(state, who, owner)).collect(),
+    }
+}

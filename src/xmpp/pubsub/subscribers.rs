@@ -1,0 +1,285 @@
+//! Subscriptions and affiliations of PubSub nodes (XEP-0060 §5.6, §5.7, §6.1, §6.2, §8.6 to §8.9).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use hearth_base::jid::{BareJid, Jid};
+use hearth_service::pubsub::access::is_close;
+use hearth_service::pubsub::names::{AFFILIATIONS, SUBSCRIPTIONS, name, named};
+use hearth_state::pubsub::{
+    Address, Affiliation, AffiliationChanges, Command, Fault, Host, Node, Subscription,
+    SubscriptionChanges, SubscriptionRequest, Unsubscription,
+};
+use hearth_state::{Refusal, Reply};
+use hearth_xml::forms::{Submitted, is_true, offer};
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText};
+
+use super::{NodeRequest, errors};
+use crate::iq::Answer;
+use crate::session::Session;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// The fields of the subscription authorization form.
+const NODE: &str = "pubsub#node";
+const SUBSCRIBER: &str = "pubsub#subscriber_jid";
+const ALLOW: &str = "pubsub#allow";
+
+fn value<T: Copy>(all: &[(&str, T)], name: Option<&str>) -> Result<T, StanzaError> {
+    let found = name.and_then(|name| named(all, name));
+    found.ok_or_else(|| StanzaCondition::NotAcceptable.into())
+}
+
+/// A `<subscription/>` element with a JID's subscription state.
+pub fn subscription(
+    namespace: &'static str,
+    node: &str,
+    jid: &Jid,
+    how: Option<Subscription>,
+) -> Element {
+    Element::new("subscription", namespace)
+        .with_attr("node", node)
+        .with_attr("jid", jid.to_string())
+        .with_attr("subscription", name(&SUBSCRIPTIONS, &how))
+}
+
+fn affiliation(namespace: &'static str, what: Affiliation) -> Element {
+    let name = name(&AFFILIATIONS, &Some(what));
+    Element::new("affiliation", namespace).with_attr("affiliation", name)
+}
+
+/// The authorization request that owners receive for a pending subscription.
+fn question(node: &str, jid: &Jid) -> Element {
+    let (title, jid) = ("Somebody wants to subscribe to a node", jid.to_string());
+    let form = Element::new("x", ns::DATA)
+        .with_attr("type", "form")
+        .with_child(Element::new("title", ns::DATA).with_text(title))
+        .with_children([
+            offer("FORM_TYPE", "hidden", "", &[ns::PUBSUB_APPROVAL], &[]),
+            offer(NODE, "text-single", "Node", &[node], &[]),
+            offer(SUBSCRIBER, "jid-single", "User", &[&jid], &[]),
+            offer(ALLOW, "boolean", "Let this person subscribe?", &["0"], &[]),
+        ]);
+    Element::new("message", ns::CLIENT).with_child(form)
+}
+
+/// Executes an owner's decision on a pending subscription. Returns false if the message is not an
+/// authorization form.
+pub async fn decide(session: &Session, host: Host, message: &Element) -> Result<bool, StanzaError> {
+    let form = Submitted::within(message);
+    let is_it = |form: &Submitted| form.first("FORM_TYPE").as_deref() == Some(ns::PUBSUB_APPROVAL);
+    let Some(form) = form.filter(is_it) else {
+        return Ok(false);
+    };
+    let field = |name| form.first(name).ok_or(StanzaCondition::BadRequest);
+    let address = Address::new(host, &field(NODE)?);
+    let jid = Jid::parse(&field(SUBSCRIBER)?).map_err(|_| StanzaCondition::JidMalformed)?;
+    let subscription = is_true(&field(ALLOW)?)?.then_some(Subscription::Subscribed);
+    let service = session.service();
+    let state = service.local();
+    let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
+    // Another owner may already have decided, possibly differently.
+    if node.subscription(&jid) != Some(Subscription::Pending) {
+        return Err(StanzaCondition::Conflict.into());
+    }
+    let changes = SubscriptionChanges {
+        by: Some(session.actor()),
+        changes: vec![(jid, subscription)],
+        limits: service.pubsub_limits(&address.host),
+        address,
+    };
+    let command = Command::SetSubscriptions(changes);
+    service.change_pubsub(command).await?;
+    Ok(true)
+}
+
+/// Requests about the client's own subscriptions and affiliations.
+impl NodeRequest<'_> {
+    /// The JID to subscribe: the user's bare JID, or one of their full JIDs.
+    fn subscriber(&self) -> Result<Jid, StanzaError> {
+        let bad = |why| move || errors::error(StanzaCondition::BadRequest, why);
+        let jid = self.wanted.attr("jid").ok_or_else(bad("jid-required"))?;
+        Jid::parse(jid).ok().ok_or_else(bad("invalid-jid"))
+    }
+
+    pub async fn subscribe(&self) -> Answer {
+        let (address, jid) = (self.address()?, self.subscriber()?);
+        if jid.bare != self.session.jid.bare {
+            return Err(errors::error(StanzaCondition::BadRequest, "invalid-jid"));
+        }
+        self.check_known(&address)?;
+        let node = self.state.pubsub.get(&address).ok_or(Fault::NoNode)?;
+        let service = self.session.service();
+        let question = StanzaText::new(question(&address.node, &jid));
+        let who = &self.session.jid.bare;
+        let request = SubscriptionRequest {
+            by: self.session.actor(),
+            jid: jid.clone(),
+            is_close: is_close(&self.state, service.domain(), (&address, node), who),
+            question: question.as_str().into(),
+            limits: service.pubsub_limits(&address.host),
+            address: address.clone(),
+        };
+        service.change_pubsub(Command::Subscribe(request)).await?;
+        let state = service.local();
+        let node = state.pubsub.get(&address).ok_or(Fault::NoNode)?;
+        let how = node.subscription(&jid);
+        self.result(subscription(ns::PUBSUB, &address.node, &jid, how))
+    }
+
+    pub async fn unsubscribe(&self) -> Answer {
+        let request = Unsubscription {
+            address: self.address()?,
+            by: self.session.actor(),
+            jid: self.subscriber()?,
+        };
+        self.check_known(&request.address)?;
+        let command = Command::Unsubscribe(request);
+        self.session.service().change_pubsub(command).await?;
+        Ok(None)
+    }
+
+    /// The nodes in which the client may have a subscription or affiliation, limited to the
+    /// requested node if there is one.
+    fn own_nodes(&self) -> Vec<(&Arc<str>, &Arc<Node>)> {
+        let own = &self.session.jid.bare;
+        let all = &self.state.pubsub;
+        let is_own = self
+            .host
+            .is_account_of(own, self.session.service().domain());
+        let mut nodes: Vec<_> = match is_own {
+            true => all.after(&self.host, "").collect(),
+            false => {
+                let named = all.naming(own);
+                let named = named.filter(|(address, _)| address.host == self.host);
+                named.map(|(address, node)| (&address.node, node)).collect()
+            }
+        };
+        if let Some(name) = self.wanted.attr("node") {
+            nodes.retain(|(node, _)| ***node == *name);
+        }
+        nodes
+    }
+
+    /// The client's subscriptions.
+    pub fn own_subscriptions(&self) -> Answer {
+        let own = &self.session.jid.bare;
+        let nodes = self.own_nodes().into_iter();
+        let all = nodes.flat_map(|(name, node)| {
+            let own = node.subscriptions_of(own);
+            own.map(|(jid, how)| subscription(ns::PUBSUB, name, &jid, Some(how)))
+        });
+        self.result(Element::new("subscriptions", ns::PUBSUB).with_children(all))
+    }
+
+    /// The client's affiliations.
+    pub fn own_affiliations(&self) -> Answer {
+        let own = &self.session.jid.bare;
+        let domain = self.session.service().domain();
+        let nodes = self.own_nodes().into_iter();
+        let all = nodes.filter_map(|(name, node)| {
+            let what = node.affiliation(&self.host, own, domain)?;
+            Some(affiliation(ns::PUBSUB, what).with_attr("node", &**name))
+        });
+        self.result(Element::new("affiliations", ns::PUBSUB).with_children(all))
+    }
+}
+
+/// Requests by node owners.
+impl NodeRequest<'_> {
+    pub fn subscriptions(&self) -> Answer {
+        let address = self.address()?;
+        let node = self.owned(&address)?;
+        let all = node.subscriptions();
+        let all =
+            all.map(|(jid, how)| subscription(ns::PUBSUB_OWNER, &address.node, &jid, Some(how)));
+        let list = Element::new("subscriptions", ns::PUBSUB_OWNER);
+        self.result(list.with_attr("node", self.name()?).with_children(all))
+    }
+
+    pub async fn set_subscriptions(&self) -> Answer {
+        let address = self.address()?;
+        self.check_known(&address)?;
+        let domain = self.session.service().domain();
+        let change = |one: &Element| {
+            let jid = one.attr("jid").and_then(|jid| Jid::parse(jid).ok());
+            let jid = jid.ok_or(StanzaCondition::BadRequest)?;
+            let how = value(&SUBSCRIPTIONS, one.attr("subscription"))?;
+            match jid.bare.local_user(domain) {
+                Some(_) if how != Some(Subscription::Pending) => Ok((jid, how)),
+                _ => Err(StanzaError::from(StanzaCondition::NotAcceptable)),
+            }
+        };
+        let changes: Result<Vec<_>, _> = self.wanted.children().map(change).collect();
+        let service = self.session.service();
+        let changes = SubscriptionChanges {
+            by: self.owner(),
+            changes: changes?,
+            limits: service.pubsub_limits(&address.host),
+            address,
+        };
+        let command = Command::SetSubscriptions(changes);
+        service.change_pubsub(command).await?;
+        Ok(None)
+    }
+
+    pub fn affiliations(&self) -> Answer {
+        let address = self.address()?;
+        let node = self.owned(&address)?;
+        let account = match &self.host {
+            Host::Service => None,
+            host => host.jid(self.session.service().domain()),
+        };
+        let account = account.as_ref().map(|jid| (jid, Affiliation::Owner));
+        let all = account.into_iter().chain(node.affiliations());
+        let all = all
+            .map(|(jid, what)| affiliation(ns::PUBSUB_OWNER, what).with_attr("jid", jid.as_str()));
+        let list = Element::new("affiliations", ns::PUBSUB_OWNER);
+        self.result(list.with_attr("node", self.name()?).with_children(all))
+    }
+
+    pub async fn set_affiliations(&self) -> Answer {
+        let address = self.address()?;
+        self.check_known(&address)?;
+        let change = |one: &Element| {
+            let jid = one.attr("jid").and_then(|jid| BareJid::parse(jid).ok());
+            let jid = jid.ok_or(StanzaCondition::BadRequest)?;
+            Ok((jid, value(&AFFILIATIONS, one.attr("affiliation"))?))
+        };
+        let changes: Result<Vec<_>, StanzaError> = self.wanted.children().map(change).collect();
+        let changes = changes?;
+        let people: BTreeSet<&BareJid> = changes.iter().map(|(jid, _)| jid).collect();
+        if people.len() < changes.len() {
+            return Err(StanzaCondition::BadRequest.into()); // duplicate JIDs are ambiguous
+        }
+        let people: Vec<BareJid> = changes.iter().map(|(jid, _)| jid.clone()).collect();
+        let command = Command::SetAffiliations(AffiliationChanges {
+            address,
+            by: self.owner(),
+            changes,
+        });
+        let reply = self.session.service().change_pubsub(command).await?;
+        let Reply::Each(refusals) = reply else {
+            return Ok(None);
+        };
+        let refused = people.iter().zip(refusals);
+        let refused = refused.filter_map(|(jid, refusal)| Some((jid, refusal?)));
+        self.refuse(refused.collect())
+    }
+
+    /// Reports the JIDs whose affiliation was not changed (§8.9.2.4). The other changes have been
+    /// applied.
+    fn refuse(&self, refused: Vec<(&BareJid, Refusal)>) -> Answer {
+        let Some((_, first)) = refused.first() else {
+            return Ok(None);
+        };
+        let error = StanzaError::new(StanzaCondition::NotAcceptable).with_text(first.to_string());
+        let list = Element::new("affiliations", ns::PUBSUB_OWNER).with_attr("node", self.name()?);
+        let list = list.with_children(refused.iter().map(|(jid, _)| {
+            let owner = affiliation(ns::PUBSUB_OWNER, Affiliation::Owner);
+            owner.with_attr("jid", jid.as_str())
+        }));
+        let request = Element::new("pubsub", ns::PUBSUB_OWNER).with_child(list);
+        Err(error.with_request(request))
+    }
+}

@@ -1,0 +1,138 @@
+//! In-band registration and password change (XEP-0077). Disabled unless an administrator sets
+//! Openfire's properties for it.
+
+use std::net::IpAddr;
+
+use hearth_base::secrets::Secret;
+use hearth_service::properties::{PASSWORD_CHANGE, REGISTRATION};
+use hearth_service::users::Account;
+use hearth_service::{Caller, Service};
+use hearth_state::{Authority, State};
+use hearth_xml::ns;
+use hearth_xml::{Element, result};
+
+use super::iq::{Answer, Request, To};
+use crate::session::VIA;
+use crate::stanza_error::{StanzaCondition, StanzaError};
+
+/// Whether registration or password change is enabled.
+pub fn is_on(state: &State) -> bool {
+    REGISTRATION.get(state) || PASSWORD_CHANGE.get(state)
+}
+
+/// The stream feature offered before authentication.
+pub fn offer(state: &State) -> Option<Element> {
+    REGISTRATION
+        .get(state)
+        .then(|| Element::new("register", ns::REGISTER_FEATURE))
+}
+
+/// Handles a registration request from an unauthenticated client. `None` if the stanza is something
+/// else.
+pub async fn answer_stranger(
+    service: &Service,
+    address: IpAddr,
+    stanza: &Element,
+) -> Option<Element> {
+    let query = stanza.child("query", ns::REGISTER)?;
+    if !stanza.is("iq", ns::CLIENT) || !REGISTRATION.get(&service.local()) {
+        return None;
+    }
+    if stanza.attr("type") == Some("get") {
+        return Some(result(stanza).with_child(questions()));
+    }
+    match create(service, address, query).await {
+        Ok(()) => Some(result(stanza)),
+        Err(error) => error.answer(stanza),
+    }
+}
+
+fn questions() -> Element {
+    let empty = |name| Element::new(name, ns::REGISTER);
+    let text = "Choose a user name and a password.";
+    empty("query")
+        .with_child(empty("instructions").with_text(text))
+        .with_children(["username", "password"].map(empty))
+}
+
+async fn create(service: &Service, address: IpAddr, query: &Element) -> Result<(), StanzaError> {
+    let (username, password) = credentials(query)?;
+    let caller = Caller {
+        authority: Authority::Stranger,
+        ..Caller::new(&username, address, VIA)
+    };
+    let account = Account {
+        username: Some(username),
+        password: Some(password),
+        email: text(query, "email"),
+        name: text(query, "name"),
+        properties: None,
+    };
+    Ok(service.create_users(&caller, vec![account]).await?)
+}
+
+fn text(query: &Element, name: &str) -> Option<String> {
+    let text = query.child(name, ns::REGISTER)?.text().into_owned();
+    Some(text).filter(|text| !text.is_empty())
+}
+
+fn credentials(query: &Element) -> Result<(String, Secret), StanzaError> {
+    let given = text(query, "username").zip(text(query, "password"));
+    let missing = || {
+        let error = StanzaError::new(StanzaCondition::NotAcceptable);
+        error.with_text("a user name and a password are needed")
+    };
+    let (username, password) = given.ok_or_else(missing)?;
+    Ok((username, Secret::new(password)))
+}
+
+impl Request<'_> {
+    pub async fn register(&self) -> Answer {
+        self.only_to(&[To::Server, To::Account])?;
+        let state = self.session.service().local();
+        if !is_on(&state) {
+            return Err(StanzaCondition::ServiceUnavailable.into());
+        }
+        let is_removal = self.payload.child("remove", ns::REGISTER).is_some();
+        match (self.is_set, is_removal) {
+            (false, _) => Ok(Some(self.registered())),
+            (true, true) if REGISTRATION.get(&state) => self.remove().await,
+            (true, false) if PASSWORD_CHANGE.get(&state) => self.change_password().await,
+            _ => Err(StanzaCondition::NotAllowed.into()),
+        }
+    }
+
+    fn registered(&self) -> Element {
+        let empty = |name| Element::new(name, ns::REGISTER);
+        empty("query")
+            .with_child(empty("registered"))
+            .with_child(empty("username").with_text(&*self.session.user))
+            .with_child(empty("password"))
+    }
+
+    /// Users can only change their own password.
+    async fn change_password(&self) -> Answer {
+        let (username, password) = credentials(self.payload)?;
+        let session = self.session;
+        if username != *session.user {
+            return Err(StanzaCondition::Forbidden.into());
+        }
+        let account = Account {
+            password: Some(password),
+            ..Account::default()
+        };
+        let service = session.service();
+        service
+            .update_user(&session.caller(), session.user.clone(), account)
+            .await?;
+        Ok(None)
+    }
+
+    async fn remove(&self) -> Answer {
+        let (session, service) = (self.session, self.session.service());
+        service
+            .delete_user(&session.caller(), session.user.clone())
+            .await?;
+        Ok(None)
+    }
+}

@@ -1,0 +1,28 @@
+//! COMPAT(openfire): lists the shared groups in a user's roster.
+//!
+//! Spark requests this at each login, and does not offer to remove or rename the contacts in these
+//! groups.
+
+use std::collections::BTreeSet;
+
+use hearth_state::groups::Viewer;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use crate::iq::{Answer, Request, To};
+
+impl Request<'_> {
+    pub fn shared_groups(&self) -> Answer {
+        self.only_get()?;
+        self.only_to(&[To::Server, To::Account])?;
+        let state = self.session.service().local();
+        let groups = state.groups.seen_by(Viewer::user(&self.session.jid.bare));
+        let titles = groups.into_iter().map(|(name, group)| group.title(name));
+        let titles: BTreeSet<_> = titles.collect();
+        let groups = titles
+            .into_iter()
+            .map(|title| Element::new("group", ns::SHARED_GROUPS).with_text(title.to_string()));
+        let list = Element::new("sharedgroup", ns::SHARED_GROUPS);
+        Ok(Some(list.with_children(groups)))
+    }
+}

@@ -1,0 +1,287 @@
+//! Registry of the clients on this node that have a session or are about to get one.
+//!
+//! Sessions are part of the replicated state. This registry maps a session to its local connection.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use hearth_base::clock::{self, Timestamp};
+use hearth_base::jid::Jid;
+use hearth_state::sessions::{Activity, Session};
+use hearth_xml::StreamError;
+use tokio::sync::Notify;
+use uuid::Uuid;
+
+use crate::delivery::outbox::Outbox;
+use crate::sm::handover::{Departure, Forwarding};
+
+#[derive(Debug)]
+pub struct Client {
+    /// The stream id, which this node never reuses.
+    pub stream: u64,
+    pub outbox: Outbox,
+    /// Full JID and serial.
+    pub session: OnceLock<(Jid, u64)>,
+    /// The session's final state, once the cluster has ended it.
+    pub ended: OnceLock<Arc<Session>>,
+    /// Whether this node delivers log events to the client. Only the dispatcher changes this, so a
+    /// session that moves receives each event exactly once.
+    pub is_here: AtomicBool,
+    /// The node that the session has moved to, and the state to hand over.
+    pub departure: OnceLock<Box<Departure>>,
+    /// Whether a new session has replaced this one.
+    pub is_replaced: AtomicBool,
+    /// Whether the client has requested the roster, and so receives roster pushes.
+    pub has_roster: AtomicBool,
+    /// Whether the client has requested the blocklist, and so receives its pushes.
+    pub has_blocks: AtomicBool,
+    /// The next payload id at the time the client last read its bookmarks as a single list, or 0.
+    pub seen_bookmarks: AtomicU64,
+    /// When the client last sent something. Uses the monotonic clock, so that a wall clock jump
+    /// disconnects nobody.
+    active: AtomicI64,
+    /// How many archived messages the client has acknowledged.
+    confirmed: AtomicU64,
+    /// The value of `last_active` that was last reported to the cluster.
+    told: AtomicI64,
+    /// The value of `confirmed` that was last reported to the cluster.
+    told_confirmed: AtomicU64,
+}
+
+impl Client {
+    fn new(stream: u64) -> Self {
+        let now = AtomicI64::new(clock::monotonic());
+        Self {
+            stream,
+            outbox: Outbox::default(),
+            session: OnceLock::new(),
+            ended: OnceLock::new(),
+            is_here: AtomicBool::new(true),
+            departure: OnceLock::new(),
+            is_replaced: AtomicBool::new(false),
+            has_roster: AtomicBool::new(false),
+            has_blocks: AtomicBool::new(false),
+            seen_bookmarks: AtomicU64::new(0),
+            confirmed: AtomicU64::new(0),
+            told: AtomicI64::new(now.load(Ordering::Relaxed)),
+            told_confirmed: AtomicU64::new(0),
+            active: now,
+        }
+    }
+
+    /// Whether the client has this session, or is about to take it over from another node.
+    pub fn has(&self, session: &Session) -> bool {
+        let own = self.session.get();
+        own.is_some_and(|(_, serial)| *serial == session.serial)
+    }
+
+    pub fn touch(&self) {
+        self.active.store(clock::monotonic(), Ordering::Relaxed);
+    }
+
+    /// Milliseconds since the client last sent something.
+    pub fn silent(&self) -> i64 {
+        clock::monotonic() - self.active.load(Ordering::Relaxed)
+    }
+
+    /// Records that the client has acknowledged this many more archived messages.
+    pub fn confirm(&self, messages: u64) {
+        self.confirmed.fetch_add(messages, Ordering::Relaxed);
+    }
+
+    pub fn confirmed(&self) -> u64 {
+        self.confirmed.load(Ordering::Relaxed)
+    }
+
+    /// The client's activity, if it has changed since the last report.
+    pub fn news(&self) -> Option<Activity> {
+        let (active, confirmed) = (self.active.load(Ordering::Relaxed), self.confirmed());
+        let is_active = self.told.swap(active, Ordering::Relaxed) < active;
+        let has_confirmed = self.told_confirmed.swap(confirmed, Ordering::Relaxed) < confirmed;
+        let (jid, serial) = self.session.get().filter(|_| is_active || has_confirmed)?;
+        Some(Activity {
+            jid: jid.clone(),
+            serial: *serial,
+            active: Timestamp(Timestamp::now().millis() - (clock::monotonic() - active)),
+            confirmed,
+        })
+    }
+}
+
+#[derive(Debug)]
+pub struct Clients {
+    next: AtomicU64,
+    /// Notified when the last client is removed.
+    emptied: Notify,
+    table: Mutex<Table>,
+}
+
+#[derive(Debug, Default)]
+struct Table {
+    by_stream: HashMap<u64, Arc<Client>>,
+    /// The number of clients, including those whose sessions are being handed over to other nodes.
+    count: usize,
+    moved: Forwarding,
+}
+
+/// A client that stays registered until this guard is dropped.
+#[derive(Debug)]
+pub struct Listed {
+    client: Arc<Client>,
+    clients: Arc<Clients>,
+}
+
+/// A client with a bound session. The response to its bind request is queued in the channel.
+#[derive(Debug)]
+pub struct Bound {
+    pub client: Listed,
+    pub jid: Jid,
+    pub serial: u64,
+}
+
+impl Default for Clients {
+    /// Stream ids are seeded from the clock, so that they do not repeat after a restart.
+    fn default() -> Self {
+        let now = u64::try_from(Timestamp::now().millis()).unwrap_or_default();
+        Self {
+            next: AtomicU64::new(now << 20),
+            emptied: Notify::new(),
+            table: Mutex::default(),
+        }
+    }
+}
+
+impl Clients {
+    /// Registers a new client. This precedes opening its session, so that every event about the
+    /// session finds the client.
+    pub fn add(self: &Arc<Self>) -> Listed {
+        let stream = self.next.fetch_add(1, Ordering::Relaxed) + 1;
+        self.list(&mut self.lock(), Client::new(stream))
+    }
+
+    /// Registers the client of a session that is moving here from another node. `None` if it is
+    /// already registered.
+    pub fn add_moving(self: &Arc<Self>, session: &Session) -> Option<Listed> {
+        let mut table = self.lock();
+        if table.by_stream.contains_key(&session.stream) {
+            return None;
+        }
+        table.moved.forget(session.stream);
+        let client = Client {
+            session: OnceLock::from((session.jid.clone(), session.serial)),
+            is_here: AtomicBool::new(false),
+            ..Client::new(session.stream)
+        };
+        Some(self.list(&mut table, client))
+    }
+
+    fn list(self: &Arc<Self>, table: &mut Table, client: Client) -> Listed {
+        let client = Arc::new(client);
+        table.count += 1;
+        table.by_stream.insert(client.stream, Arc::clone(&client));
+        Listed {
+            client,
+            clients: Arc::clone(self),
+        }
+    }
+
+    /// Records that this client's session has moved to another node.
+    pub fn move_away(&self, stream: u64, node: Uuid) {
+        let mut table = self.lock();
+        table.by_stream.remove(&stream);
+        table.moved.note(stream, node);
+    }
+
+    /// The node to which the session with this stream id has moved.
+    pub fn moved_to(&self, stream: u64) -> Option<Uuid> {
+        self.lock().moved.get(stream)
+    }
+
+    pub fn get(&self, stream: u64) -> Option<Arc<Client>> {
+        self.lock().by_stream.get(&stream).cloned()
+    }
+
+    pub fn len(&self) -> usize {
+        self.lock().by_stream.len()
+    }
+
+    pub fn all(&self) -> Vec<Arc<Client>> {
+        self.lock().by_stream.values().cloned().collect()
+    }
+
+    /// Waits until no clients remain.
+    pub async fn gone(&self) {
+        loop {
+            let emptied = self.emptied.notified();
+            if self.lock().count == 0 {
+                return;
+            }
+            emptied.await;
+        }
+    }
+
+    pub fn end_all(&self, error: &StreamError) {
+        for client in self.all() {
+            client.outbox.end(error.clone());
+        }
+    }
+
+    /// Ignores poisoning, because the table is consistent after every step.
+    fn lock(&self) -> MutexGuard<'_, Table> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl std::ops::Deref for Listed {
+    type Target = Arc<Client>;
+
+    fn deref(&self) -> &Arc<Client> {
+        &self.client
+    }
+}
+
+impl Drop for Listed {
+    fn drop(&mut self) {
+        let mut table = self.clients.lock();
+        let stream = self.client.stream;
+        // The session may have moved away and back already.
+        let listed = table.by_stream.get(&stream);
+        if listed.is_some_and(|listed| Arc::ptr_eq(listed, &self.client)) {
+            table.by_stream.remove(&stream);
+        }
+        table.count -= 1;
+        if table.count == 0 {
+            self.clients.emptied.notify_waiters();
+        }
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_is_listed_until_it_is_dropped() {
+        let clients = Arc::new(Clients::default());
+        let (one, other) = (clients.add(), clients.add());
+        assert_ne!(one.stream, other.stream);
+        assert!(clients.get(one.stream).is_some());
+        let gone = one.stream;
+        drop(one);
+        assert!(clients.get(gone).is_none());
+        assert_eq!(clients.all().len(), 1);
+    }
+
+    #[test]
+    fn the_state_is_told_of_activity_once() {
+        let clients = Arc::new(Clients::default());
+        let client = clients.add();
+        let jid = Jid::parse("ann@example.org/phone").unwrap();
+        client.session.set((jid, 5)).unwrap();
+        client.active.fetch_add(1, Ordering::Relaxed);
+        assert_eq!(client.news().unwrap().serial, 5);
+        assert_eq!(client.news(), None);
+    }
+}

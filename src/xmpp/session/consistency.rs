@@ -1,0 +1,77 @@
+//! Read barriers: which stanzas wait until this node has applied every write that the cluster has
+//! acknowledged.
+//!
+//! Handlers read the local state, which may be slightly stale. So every stanza passes a read
+//! barrier before its handler runs, unless this file exempts it.
+
+use hearth_base::jid::Jid;
+use hearth_service::ServiceError;
+use hearth_state::blocks::StanzaKind;
+use hearth_xml::Element;
+use hearth_xml::ns;
+
+use super::Session;
+use crate::delivery::messages::{is_chat_state, is_logged};
+use crate::muc;
+
+impl Session {
+    /// Brings the local state up to date if the stanza requires it. Stanzas that arrived together
+    /// share one round trip to the leader.
+    pub async fn read_barrier(
+        &self,
+        is_caught_up: &mut bool,
+        stanza: &Element,
+        to: Option<&Jid>,
+    ) -> Result<(), ServiceError> {
+        if !*is_caught_up && !self.fits_any_state(stanza, to) {
+            self.service().read().await?;
+            *is_caught_up = true;
+        }
+        Ok(())
+    }
+
+    fn fits_any_state(&self, stanza: &Element, to: Option<&Jid>) -> bool {
+        // A response: this node caught up with the requester's node before it forwarded the
+        // request.
+        if matches!(stanza.attr("type"), Some("result" | "error")) {
+            return true;
+        }
+        let is_own = |to: &Jid| to.resource.is_none() && to.bare == self.jid.bare;
+        let is_server = |to: &Jid| to.bare.as_str() == self.service().domain().as_str();
+        match stanza.name() {
+            "message" => to.is_some_and(|to| self.is_plain_message(stanza, to)),
+            // A ping only tests the connection.
+            "iq" if stanza.child("ping", ns::PING).is_some() => to.is_none_or(is_server),
+            // Publications and broadcast presence are validated when they are applied from the log.
+            "iq" => is_publication(stanza) && to.is_none_or(is_own),
+            _ => to.is_none(),
+        }
+    }
+
+    /// Messages are validated when they are applied from the log, and chat states may be lost. But
+    /// neither may be rejected or dropped on the basis of stale state.
+    fn is_plain_message(&self, stanza: &Element, to: &Jid) -> bool {
+        let state = self.service().local();
+        if to.domain() != self.service().domain().as_str() {
+            let is_for_all = stanza.attr("type") == Some("groupchat") && muc::is_room(&state, to);
+            return is_for_all && (is_logged(stanza) || is_chat_state(stanza));
+        }
+        let is_form = stanza.child("x", ns::DATA).is_some();
+        if is_form || !state.privacy_allows(&self.jid, to, StanzaKind::Other) {
+            return false;
+        }
+        if !is_chat_state(stanza) {
+            return is_logged(stanza);
+        }
+        let mut sessions = state.sessions.of(to.node().unwrap_or_default());
+        sessions.any(|one| match to.resource {
+            Some(_) => one.jid == *to,
+            None => one.accepts_messages(),
+        })
+    }
+}
+
+fn is_publication(stanza: &Element) -> bool {
+    let request = stanza.child("pubsub", ns::PUBSUB);
+    request.is_some_and(|request| request.child("publish", ns::PUBSUB).is_some())
+}

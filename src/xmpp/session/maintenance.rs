@@ -1,0 +1,124 @@
+//! Periodic maintenance of XMPP sessions and the certificate, and fencing of sessions when the node
+//! loses quorum.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::ids;
+use hearth_base::telemetry::health::Check;
+use hearth_base::worker::{Next, RunResult, Worker};
+use hearth_service::{Service, ServiceError, properties};
+use hearth_state::sessions::Activity;
+use hearth_xml::ns;
+use hearth_xml::{Element, StanzaText, StreamCondition, StreamError};
+use tokio::runtime::Handle;
+use tokio::time::timeout;
+
+use super::clients::Client;
+use crate::delivery::outbox::Outgoing;
+use crate::server::Server;
+
+/// How often sessions are checked. The API shows their last activity with up to this delay.
+const ROUND: Duration = Duration::from_secs(10);
+/// How often the certificate files are checked for changes.
+const RELOAD_INTERVAL: Duration = Duration::from_secs(10);
+/// The maximum number of sessions in one log entry.
+const TOGETHER: usize = 1000;
+
+/// Starts the workers of the XMPP server on its runtime.
+pub fn start(server: &Arc<Server>, runtime: &Handle) {
+    let _inside = runtime.enter();
+    let workers = server.service.workers();
+    let (sessions, tls) = (Arc::clone(server), Arc::clone(server));
+    let worker = Worker::per_node("xmpp-sessions").every(ROUND);
+    workers.spawn(worker, move || check_sessions(Arc::clone(&sessions)));
+    let worker = Worker::per_node("certificate-reload").every(RELOAD_INTERVAL);
+    workers.spawn(worker, move || std::future::ready(reload_certificate(&tls)));
+}
+
+async fn check_sessions(server: Arc<Server>) -> RunResult {
+    let clients = server.clients.all();
+    drop_silent(&server.service, &clients);
+    let news: Vec<_> = clients.iter().filter_map(|client| client.news()).collect();
+    tell(&server, news).await?;
+    Ok(Next::Idle)
+}
+
+fn reload_certificate(server: &Server) -> RunResult {
+    let reloaded = server.tls.reload();
+    let findings = server.service.findings();
+    match server.tls.check_validity() {
+        Some(trouble) => {
+            findings.report(Check::Certificate, trouble.severity(), trouble.to_string())
+        }
+        None => findings.clear(Check::Certificate),
+    }
+    reloaded.map_err(|error| format!("{error}; the previous certificate stays in use"))?;
+    Ok(Next::Idle)
+}
+
+/// Replicates the clients' activity.
+///
+/// # Errors
+/// The cluster is unavailable.
+pub async fn tell(server: &Server, news: Vec<Activity>) -> Result<(), ServiceError> {
+    for batch in news.chunks(TOGETHER) {
+        server.service.touch_sessions(batch.to_vec()).await?;
+    }
+    Ok(())
+}
+
+/// Pings clients that have been idle for half the idle timeout, and disconnects those that do not
+/// respond.
+fn drop_silent(service: &Service, clients: &[Arc<Client>]) {
+    let limit = properties::CLIENT_IDLE.get(&service.local());
+    if limit <= 0 {
+        return;
+    }
+    for client in clients {
+        let silent = client.silent();
+        if silent >= limit {
+            let error = StreamError::new(StreamCondition::ConnectionTimeout);
+            client
+                .outbox
+                .end(error.with_text("the client does not answer"));
+        } else if silent >= limit / 2 {
+            client
+                .outbox
+                .push(Outgoing::to_client(Arc::new(ping(service))));
+        }
+    }
+}
+
+fn ping(service: &Service) -> StanzaText {
+    let id = ids::random_uuid().unwrap_or_default().to_string();
+    let ping = Element::new("iq", ns::CLIENT)
+        .with_attr("type", "get")
+        .with_attr("id", id)
+        .with_attr("from", service.domain().as_str());
+    StanzaText::new(ping.with_child(Element::new("ping", ns::PING)))
+}
+
+/// Ends all sessions when this node has been without quorum for too long. That happens before the
+/// other nodes declare it down, so that no session appears to exist twice.
+pub async fn leave_when_cut_off(server: Arc<Server>) {
+    let lease = server.service.lease();
+    let cluster = &server.service.config().cluster;
+    let spare = cluster.down_after_ms.saturating_sub(cluster.fence_after_ms) / 2;
+    loop {
+        lease.lost().await;
+        let regained = timeout(Duration::from_millis(spare), lease.acquired()).await;
+        if regained.is_err() {
+            let clients = server.clients.all().len();
+            tracing::warn!(
+                clients,
+                "lost quorum: XMPP clients must connect to another node"
+            );
+            let error = StreamError::new(StreamCondition::SystemShutdown);
+            server
+                .clients
+                .end_all(&error.with_text("this node has lost contact with its cluster"));
+            lease.acquired().await;
+        }
+    }
+}

@@ -1,0 +1,378 @@
+//! The task of a client session: handles stanzas in order until either side ends the session.
+
+pub(crate) mod clients;
+mod consistency;
+pub(crate) mod fairness;
+pub(crate) mod maintenance;
+pub(crate) mod progress;
+mod sending;
+mod stanzas;
+
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use clients::{Bound, Listed};
+use futures_util::FutureExt;
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::{BareJid, Jid, Localpart};
+use hearth_base::telemetry::metrics::xmpp as metrics;
+use hearth_service::{Caller, Service, ServiceError};
+use hearth_state::sessions::Activity;
+use hearth_xml::ns;
+use hearth_xml::{Element, Received, StanzaText, StreamCondition, StreamError};
+use progress::Progress;
+use tokio::time::timeout;
+
+use super::connection::channel::{Channel, Stop};
+use super::connection::{Connection, Resumption};
+use super::csi::{self, Held};
+use super::delivery::messages::Fate;
+use super::delivery::outbox::Outgoing;
+use super::server::Server;
+use crate::stanza_error::StanzaError;
+
+/// The name of this interface in the audit log.
+pub const VIA: &str = "XMPP";
+/// How long a session that must end waits for the response to its last request.
+const LAST_ANSWER: Duration = Duration::from_millis(500);
+/// The same timeout for a session that moves to another node, where the response is handed over
+/// too.
+const ANSWER_TO_MOVE: Duration = Duration::from_secs(2);
+/// How long to wait for a disconnected client's messages to be committed.
+const LAST_MESSAGES: Duration = Duration::from_secs(30);
+
+pub struct Session {
+    pub server: Arc<Server>,
+    pub jid: Jid,
+    pub user: Localpart,
+    pub serial: u64,
+    pub address: IpAddr,
+    pub client: Listed,
+}
+
+impl Session {
+    pub fn new(server: Arc<Server>, user: Localpart, address: IpAddr, bound: Bound) -> Self {
+        let Bound {
+            client,
+            jid,
+            serial,
+        } = bound;
+        Self {
+            server,
+            jid,
+            user,
+            serial,
+            address,
+            client,
+        }
+    }
+
+    pub fn service(&self) -> &Arc<Service> {
+        &self.server.service
+    }
+
+    pub fn caller(&self) -> Caller {
+        Caller::new(&self.user, self.address, VIA)
+    }
+
+    /// The bare JID of a local account.
+    pub fn account(&self, name: &Localpart) -> BareJid {
+        BareJid::new(Some(name), self.service().domain())
+    }
+
+    /// Serves the client, across resumed connections, until either side ends the session. A session
+    /// that was taken over from another node starts without a connection.
+    pub async fn run(mut self, mut connection: Option<Connection>, mut progress: Progress) {
+        let stop = loop {
+            let served = match &mut connection {
+                Some(connection) => self.serve(&mut connection.channel, &mut progress).await,
+                None => Err(Stop::Lost),
+            };
+            let resumption = match served {
+                Ok(resumption) => resumption,
+                // Boxed, so that the future of an idle session stays small.
+                Err(stop) => {
+                    match Box::pin(self.pause(&mut connection, &mut progress, stop)).await {
+                        Ok(resumption) => resumption,
+                        Err(stop) => break stop,
+                    }
+                }
+            };
+            let Resumption {
+                connection: new,
+                received,
+            } = *resumption;
+            if let Some(old) = connection.take() {
+                leave(old, StreamCondition::Conflict.into());
+            }
+            self.address = new.address;
+            let connection = connection.insert(new);
+            let resumed = self.resume(connection, &mut progress, received);
+            if let Err(error) = Box::pin(resumed).await {
+                break error.into();
+            }
+        };
+        Box::pin(self.stop(connection, progress, stop)).await;
+    }
+
+    /// Handles the end of a connection: waits for resumption or hands the session over. The error
+    /// is why the session ends on this node.
+    async fn pause(
+        &self,
+        connection: &mut Option<Connection>,
+        progress: &mut Progress,
+        stop: Stop,
+    ) -> Result<Box<Resumption>, Stop> {
+        let stop = match stop {
+            Stop::Lost => match self.wait_for_client(progress).await {
+                Ok(resumption) => return Ok(resumption),
+                Err(stop) => stop,
+            },
+            stop => stop,
+        };
+        match stop {
+            Stop::Leaving if progress.is_resumable() && !self.server.others().is_empty() => {
+                let old = connection.take();
+                let comes_soon = old.is_some();
+                old.into_iter().for_each(|old| leave(old, Stop::Leaving));
+                Err(self.find_successor(comes_soon).await)
+            }
+            Stop::Leaving => Err(StreamCondition::SystemShutdown.into()),
+            stop => Err(stop),
+        }
+    }
+
+    async fn stop(self, mut connection: Option<Connection>, progress: Progress, stop: Stop) {
+        let close = async {
+            if let Some(connection) = &mut connection {
+                connection.channel.close(&stop).await;
+            }
+        };
+        let end = async {
+            match self.client.departure.get().is_some() {
+                true => self.hand_over(progress).await,
+                false => self.end(progress).await,
+            }
+        };
+        tokio::join!(close, end);
+    }
+
+    /// Serves one connection, until it ends or the client resumes on another one.
+    async fn serve(
+        &self,
+        channel: &mut Channel,
+        progress: &mut Progress,
+    ) -> Result<Box<Resumption>, Stop> {
+        let outbox = &self.client.outbox;
+        loop {
+            if !progress.backlog.is_empty() {
+                // Boxed, so that the future of an idle session stays small.
+                Box::pin(self.write(Some(&mut *channel), progress)).await?;
+            }
+            if progress.management.as_mut().is_some_and(|one| one.asks()) {
+                channel.put(&Element::new("r", ns::SM));
+            }
+            tokio::select! {
+                biased;
+                stop = outbox.ended() => return Err(stop),
+                written = channel.flush() => written?,
+            }
+            self.client.confirm(std::mem::take(&mut progress.written));
+            let due = progress.held.as_ref().and_then(|held| held.due());
+            let has_room = progress.messages.has_room();
+            let is_idle = progress.backlog.is_empty();
+            tokio::select! {
+                biased;
+                stop = outbox.ended() => return Err(stop),
+                resumption = outbox.resumed() => return Ok(resumption),
+                items = outbox.due_items(), if is_idle => progress.backlog.add(items),
+                part = outbox.part(&self.server.turns), if is_idle && progress.has_room() => {
+                    progress.backlog.add(part);
+                }
+                done = progress.messages.advance(self.service(), &self.jid, self.serial) => {
+                    done.map_err(not_stored)?;
+                    self.acknowledge(channel, progress);
+                }
+                () = csi::until(due), if due.is_some() => {
+                    self.send_held(channel, progress)?;
+                }
+                received = channel.receive(), if has_room => {
+                    self.client.touch();
+                    match received? {
+                        // Boxed for the same reason.
+                        Received::Stanza(stanza) => Box::pin(self.take(channel, progress, stanza)).await?,
+                        Received::KeepAlive => {}
+                        Received::End => return Err(Stop::Ended),
+                        Received::Header(_) => return Err(StreamCondition::InvalidXml.into()),
+                    }
+                }
+            }
+        }
+    }
+
+    async fn take(
+        &self,
+        channel: &mut Channel,
+        progress: &mut Progress,
+        stanza: Element,
+    ) -> Result<(), Stop> {
+        match stanza.namespace() {
+            ns::SM => return Ok(self.manage(channel, progress, &stanza)?),
+            ns::CLIENT_STATE => return Ok(self.set_client_state(progress, &stanza)?),
+            _ => {}
+        }
+        self.keep_order(channel, progress, &stanza).await?;
+        metrics::STANZAS_IN.add(1);
+        let number = progress.received + 1;
+        let (fate, end) = match channel.check_size(&stanza) {
+            Ok(()) => self.carry_out(channel, stanza, number).await?,
+            Err(error) => (Some(Fate::Done(error.answer(&stanza))), None),
+        };
+        let fate = fate.map(|fate| self.within_budget(fate));
+        // A stanza without an outcome is not counted, so the client resends it after resuming.
+        if fate.is_some() {
+            progress.received = number;
+        }
+        match fate {
+            Some(Fate::Logged(message)) => progress.messages.push(message),
+            Some(Fate::Done(Some(answer))) => {
+                let outbox = &self.client.outbox;
+                let is_here = !matches!(end, Some(Stop::Moved));
+                // Queued stanzas precede the response.
+                if is_here
+                    && progress.backlog.is_empty()
+                    && let Some(items) = outbox.items().now_or_never()
+                {
+                    progress.backlog.add(items);
+                    self.write(Some(&mut *channel), progress).await?;
+                }
+                let answer = Outgoing::new(StanzaText::addressed(&answer).into());
+                if is_here && progress.backlog.is_empty() {
+                    self.send_held(channel, progress)?;
+                    channel.put_stanza(&answer.stanza, None);
+                    progress.sent(answer)?;
+                } else {
+                    outbox.push(answer);
+                }
+            }
+            Some(Fate::Done(None)) | None => {}
+        }
+        end.map_or(Ok(()), Err)
+    }
+
+    /// Executes a stanza, unless the session ends first. Returns the outcome, and the reason if the
+    /// session ended.
+    ///
+    /// Without quorum, the stanza and all later ones wait. Returning an error would be wrong,
+    /// because a command may still be committed. Either quorum is soon restored, or the session
+    /// ends.
+    async fn carry_out(
+        &self,
+        channel: &mut Channel,
+        stanza: Element,
+        number: u64,
+    ) -> Result<(Option<Fate>, Option<Stop>), StreamError> {
+        let answering = pin!(async {
+            let to = stanza.attr("to").and_then(|to| Jid::parse(to).ok());
+            let caught_up = self.read_barrier(&mut channel.is_caught_up, &stanza, to.as_ref());
+            match caught_up.await {
+                Ok(()) => self.answer(stanza, to, number).await,
+                Err(error) => Ok(Fate::Done(StanzaError::from(error).answer(&stanza))),
+            }
+        });
+        let mut answering = pin!(self.service().lease().while_valid(answering));
+        tokio::select! {
+            fate = &mut answering => Ok((Some(fate?), None)),
+            stop = self.client.outbox.ended() => {
+                let time = match stop {
+                    Stop::Error(_) => LAST_ANSWER,
+                    _ => ANSWER_TO_MOVE,
+                };
+                let last = timeout(time, answering).await;
+                Ok((last.ok().and_then(Result::ok), Some(stop)))
+            }
+        }
+    }
+
+    /// Handles `<active/>` and `<inactive/>` (XEP-0352 §4.2).
+    fn set_client_state(
+        &self,
+        progress: &mut Progress,
+        request: &Element,
+    ) -> Result<(), StreamError> {
+        match request.name() {
+            "active" => progress.wake(),
+            "inactive" => {
+                let state = self.service().local();
+                progress
+                    .held
+                    .get_or_insert_with(|| Held::new(&state).into());
+            }
+            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        }
+        Ok(())
+    }
+
+    /// Waits until all in-flight messages are committed.
+    pub async fn finish_messages(&self, progress: &mut Progress) -> Result<(), ServiceError> {
+        while !progress.messages.is_empty() {
+            let messages = &mut progress.messages;
+            messages
+                .advance(self.service(), &self.jid, self.serial)
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Bounces the IQ requests that the client has not acknowledged.
+    pub fn bounce(&self, progress: &mut Progress) {
+        let missed = progress.management.iter_mut().flat_map(|one| one.unacked());
+        missed.for_each(|one| self.server.bounce(&one.stanza));
+    }
+
+    /// Ends the session in the cluster. If the cluster has already ended it, reports which messages
+    /// the client received.
+    async fn end(self, mut progress: Progress) {
+        self.bounce(&mut progress);
+        let ended = self.client.ended.get().cloned();
+        if ended.is_none() {
+            // A client may send a message and disconnect immediately.
+            let _ = timeout(LAST_MESSAGES, self.finish_messages(&mut progress)).await;
+        }
+        if self.server.is_stopping() {
+            self.server.remember(self.client.news());
+            return;
+        }
+        let is_replaced = self.client.is_replaced.load(Ordering::Relaxed);
+        let last = Activity {
+            jid: self.jid,
+            serial: self.serial,
+            active: Timestamp::now(),
+            confirmed: self.client.confirmed(),
+        };
+        drop(self.client);
+        let service = &self.server.service;
+        match ended {
+            None => service.close_session(last, is_replaced).await,
+            Some(ended) => {
+                let messages = ended.deliveries.confirmed(last.confirmed);
+                service.note_received(self.user, messages).await;
+            }
+        }
+    }
+}
+
+/// Closes a connection whose client resumes on another one (XEP-0198 §5).
+fn leave(mut old: Connection, why: Stop) {
+    tokio::spawn(async move { old.channel.close(&why).await });
+}
+
+/// The stream error for messages that could not be committed, so that the client does not assume
+/// they were sent.
+pub fn not_stored(error: ServiceError) -> StreamError {
+    tracing::error!(%error, "cannot store the messages of a client");
+    StreamError::new(StreamCondition::InternalServerError)
+}

@@ -1,0 +1,100 @@
+//! The in-flight state between the server and one client, in both directions.
+
+use std::time::Duration;
+
+use hearth_base::jid::Jid;
+use hearth_base::telemetry::metrics::xmpp as metrics;
+use hearth_xml::{Element, StreamError};
+
+use crate::csi::Held;
+use crate::delivery::backlog::{Backlog, Part};
+use crate::delivery::outbox::Outgoing;
+use crate::delivery::submission::Submission;
+use crate::pubsub::Interest;
+use crate::sm::StreamManagement;
+
+#[derive(Default)]
+pub struct Progress {
+    /// How many stanzas the client has sent.
+    pub received: u64,
+    /// Messages that have not been committed yet.
+    pub messages: Submission,
+    pub management: Option<Box<StreamManagement>>,
+    /// Items that wait for the client to acknowledge earlier ones.
+    pub backlog: Backlog,
+    /// Stanzas deferred by client state indication. `None` while the client is active.
+    pub held: Option<Box<Held>>,
+    /// How many archived messages were sent without stream management, and so need no
+    /// acknowledgement.
+    pub written: u64,
+    /// The client's PEP interest, if the session left this node before it was resolved.
+    pub interest: Option<Interest>,
+}
+
+impl Progress {
+    /// Handles `<enable/>` and returns the response. `detach_timeout` is how long the session stays
+    /// resumable.
+    pub fn enable(&mut self, request: &Element, serial: u64, sleep: Duration) -> Element {
+        let mut management = StreamManagement::enable(request, self.received);
+        management.is_resumable &= !sleep.is_zero();
+        let enabled = management.enabled(serial, sleep);
+        self.management = Some(Box::new(management));
+        enabled
+    }
+
+    /// Whether the client can resume the session on another connection.
+    pub fn is_resumable(&self) -> bool {
+        let management = self.management.as_ref();
+        management.is_some_and(|management| management.is_resumable)
+    }
+
+    /// The length of the prefix of the client's stanzas that has been fully handled.
+    pub fn handled(&self) -> u64 {
+        let first = self.messages.first();
+        first.map_or(self.received, |first| first - 1)
+    }
+
+    /// Whether the client keeps up with what it is sent.
+    pub fn has_room(&self) -> bool {
+        let management = self.management.as_ref();
+        management.is_none_or(|management| management.has_room())
+    }
+
+    /// The next unit to write.
+    pub fn next(&mut self) -> Option<Part> {
+        let has_room = self.has_room();
+        self.backlog.next(has_room)
+    }
+
+    /// The stanzas to send when this one arrives: none if it can be deferred, otherwise all
+    /// deferred stanzas followed by this one.
+    pub fn due_with(&mut self, own: &Jid, one: Outgoing) -> impl Iterator<Item = Outgoing> + use<> {
+        let (before, one) = match &mut self.held {
+            None => (Vec::new(), Some(one)),
+            Some(held) => match held.hold(own, one) {
+                Ok(()) => (Vec::new(), None),
+                Err(one) => (held.take(), Some(one)),
+            },
+        };
+        before.into_iter().chain(one)
+    }
+
+    /// Marks the client as active. The deferred stanzas are sent first.
+    pub fn wake(&mut self) {
+        if let Some(mut held) = self.held.take() {
+            self.backlog.add_first(held.take());
+        }
+    }
+
+    /// Records a sent stanza.
+    pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
+        metrics::STANZAS_OUT.add(1);
+        match &mut self.management {
+            Some(management) => management.sent(outgoing),
+            None => {
+                self.written += u64::from(outgoing.is_archived);
+                Ok(())
+            }
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Dispatches a session's stanzas to their handlers by type (RFC 6120 §8).
+
+use hearth_base::jid::Jid;
+use hearth_service::ServiceError;
+use hearth_xml::ns;
+use hearth_xml::{Element, StreamCondition, StreamError};
+
+use super::progress::Progress;
+use super::{Session, not_stored};
+use crate::connection::channel::{Channel, Stop};
+use crate::delivery::messages::{Fate, is_logged, remove_forged};
+use crate::retraction::is_retraction;
+use crate::{iq, muc, presence, pubsub};
+
+impl Session {
+    /// Waits until the stanza cannot overtake the client's earlier messages, which are committed in
+    /// batches (RFC 6120 §10.1).
+    pub async fn keep_order(
+        &self,
+        channel: &mut Channel,
+        progress: &mut Progress,
+        stanza: &Element,
+    ) -> Result<(), Stop> {
+        if !progress.messages.is_untold || !self.can_overtake(stanza) {
+            return Ok(());
+        }
+        let has_sent = !progress.messages.is_empty();
+        let settled = async {
+            self.finish_messages(progress).await?;
+            self.server.all_told().await;
+            Ok::<_, ServiceError>(())
+        };
+        tokio::select! {
+            biased;
+            settled = settled => settled.map_err(not_stored)?,
+            stop = self.client.outbox.ended() => return Err(stop),
+        }
+        progress.messages.is_untold = false;
+        if has_sent {
+            self.acknowledge(channel, progress);
+        }
+        Ok(())
+    }
+
+    /// Whether others could observe the stanza ahead of earlier messages. An IQ `get` to the server
+    /// is harmless, and need not wait.
+    fn can_overtake(&self, stanza: &Element) -> bool {
+        match stanza.name() {
+            // A retraction searches the archive, which must have the message by then.
+            "message" => !is_logged(stanza) || is_retraction(stanza),
+            "iq" => {
+                let to = stanza.attr("to");
+                let is_for_server = to.is_none_or(|to| to == self.service().domain().as_str());
+                stanza.attr("type") != Some("get") || !is_for_server
+            }
+            _ => true,
+        }
+    }
+
+    /// Handles the `number`th stanza of the session. `to` is its recipient, if it has a valid one.
+    pub async fn answer(
+        &self,
+        mut stanza: Element,
+        to: Option<Jid>,
+        number: u64,
+    ) -> Result<Fate, StreamError> {
+        if stanza.namespace() != ns::CLIENT {
+            return Err(StreamCondition::UnsupportedStanzaType.into());
+        }
+        self.check_sender(&stanza)?;
+        let to = match to {
+            Some(to) if self.is_of_rooms(&to) => return self.to_room(to, stanza, number).await,
+            to => to,
+        };
+        Ok(match stanza.name() {
+            "message" => match pubsub::take(self, &stanza).await {
+                Some(fate) => fate,
+                None => match self.retract_in_chat(&mut stanza, to.as_ref()).await {
+                    Ok(()) => self.message(stanza, to, number),
+                    Err(error) => Fate::Done(error.answer(&stanza)),
+                },
+            },
+            "iq" => Fate::Done(iq::answer(self, &stanza, to).await),
+            "presence" => Fate::Done(presence::answer(self, &stanza).await),
+            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        })
+    }
+
+    /// Whether this is the JID of a MUC service, a room or an occupant.
+    fn is_of_rooms(&self, to: &Jid) -> bool {
+        let service = self.service();
+        to.domain() != service.domain().as_str() && muc::is_room(&service.local(), to)
+    }
+
+    async fn to_room(
+        &self,
+        to: Jid,
+        mut stanza: Element,
+        number: u64,
+    ) -> Result<Fate, StreamError> {
+        Ok(match stanza.name() {
+            "message" => {
+                remove_forged(&mut stanza, &self.jid);
+                muc::send(self, to, stanza, number).await
+            }
+            "iq" => Fate::Done(muc::answer(self, &to, &stanza).await),
+            "presence" => {
+                let set = muc::set(self, &to, &stanza).await;
+                Fate::Done(set.err().and_then(|error| error.answer(&stanza)))
+            }
+            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        })
+    }
+
+    /// A client may only use its own JID as `from` (RFC 6120 §8.1.2.1).
+    fn check_sender(&self, stanza: &Element) -> Result<(), StreamError> {
+        let is_own = |from: Jid| from == self.jid || from == Jid::from(self.jid.bare.clone());
+        match stanza.attr("from").map(Jid::parse) {
+            None => Ok(()),
+            Some(Ok(from)) if is_own(from.clone()) => Ok(()),
+            Some(_) => Err(StreamCondition::InvalidFrom.into()),
+        }
+    }
+}

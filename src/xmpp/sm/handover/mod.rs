@@ -1,0 +1,114 @@
+//! Session handover between nodes (XEP-0198 §5), when a client resumes on another node or its node
+//! shuts down.
+//!
+//! 1. The new node registers the client and proposes moving the session to itself (`taking`).
+//! 2. Each node applies the move in log order. The old node dispatches the events before it,
+//!    the new node those after it.
+//! 3. The old node sends the session state that is not replicated (`giving`, `record`, `parts`).
+//! 4. Stanzas that still arrive at the old node are forwarded (`forwarding`).
+
+mod forwarding;
+mod parts;
+mod record;
+mod source;
+mod target;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use bytes::Bytes;
+pub use forwarding::Forwarding;
+use hearth_base::jid::Jid;
+use hearth_service::cluster::RelayError;
+use hearth_state::sessions::{Named, Session};
+pub use parts::Handovers;
+use serde::{Deserialize, Serialize};
+use tokio::time::sleep;
+use uuid::Uuid;
+
+use crate::pubsub::Interest;
+use crate::server::Server;
+
+/// The first byte of every handover message, which distinguishes it from a routed stanza.
+pub const MARK: u8 = 0;
+/// The retry delay when the send queue to a node is full.
+const FULL: Duration = Duration::from_millis(10);
+
+/// A message between nodes about a session handover.
+#[derive(Debug, Serialize, Deserialize)]
+enum Word {
+    /// This session's node is shutting down and asks the recipient to take it over.
+    Take(Named),
+    Part(parts::Part),
+    /// The session with this stream id has arrived.
+    Arrived(u64),
+}
+
+/// The additional state of a client that the old node captures when the session moves.
+#[derive(Debug)]
+pub struct Departure {
+    /// The session's new node.
+    to: Uuid,
+    interest: Option<Interest>,
+    /// The senders of directed presence to the client.
+    shown: Vec<Jid>,
+}
+
+impl Server {
+    /// Handles a handover message from another node.
+    pub fn hear(self: &Arc<Self>, from: Uuid, word: &[u8]) {
+        match postcard::from_bytes(word) {
+            Ok(Word::Take(named)) => self.rescue(from, named),
+            Ok(Word::Part(part)) => self.handovers.add(part),
+            Ok(Word::Arrived(stream)) => self.handovers.confirm(stream),
+            Err(error) => {
+                tracing::warn!(%from, %error, "cannot decode a handover message from another node");
+            }
+        }
+    }
+
+    /// Sends a handover message, waiting for room in the send queue. Returns false if the node is
+    /// gone.
+    async fn tell_node_of(&self, node: Uuid, word: &Word) -> bool {
+        let Ok(content) = postcard::to_extend(word, vec![MARK]) else {
+            return false;
+        };
+        let content = Bytes::from(content);
+        loop {
+            match self.service.send(node, content.clone()) {
+                Ok(()) => return true,
+                Err(RelayError::Gone) => return false,
+                Err(RelayError::Full) => sleep(FULL).await,
+            }
+        }
+    }
+
+    /// Applies a session move: releases the client on the old node, or starts dispatching to it on
+    /// the new one.
+    pub fn relocate(&self, before: &Session, session: &Session) {
+        let here = self.service.parts.node;
+        let (stream, user) = (session.stream, &session.jid.bare);
+        if before.node == here
+            && let Some(client) = self.client_here(before)
+        {
+            client.is_here.store(false, Ordering::Relaxed);
+            self.clients.move_away(stream, session.node);
+            let departure = Departure {
+                to: session.node,
+                interest: self.interests.lock().take(user, stream),
+                shown: self.directed.leave(stream),
+            };
+            let _ = client.departure.set(Box::new(departure)); // a client departs only once
+            client.outbox.move_away();
+        }
+        if session.node == here
+            && let Some(client) = self.clients.get(stream).filter(|one| one.has(session))
+        {
+            client.is_here.store(true, Ordering::Relaxed);
+            if session.presence.available {
+                self.interests.lock().add(user, client);
+            }
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! The session state that a handover transfers: everything that is not replicated through the log.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use hearth_base::formats;
+use hearth_base::jid::Jid;
+use hearth_xml::{StanzaText, StreamCondition, StreamError};
+use serde::{Deserialize, Serialize};
+
+use super::parts::BYTES_MAX;
+use crate::delivery::outbox::{Item, Outgoing};
+use crate::pubsub::Interest;
+use crate::session::Session;
+use crate::session::clients::Client;
+use crate::session::progress::Progress;
+use crate::sm::{Counts, StreamManagement};
+
+/// The maximum number of queued stanzas. Only long lists reach it.
+const WAITING_MAX: usize = 20_000;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Record {
+    /// How many of the client's stanzas have been handled.
+    handled: u64,
+    counts: Counts,
+    unacked: Vec<Stanza>,
+    /// The items that have not been sent yet, in order.
+    waiting: Vec<Waiting>,
+    confirmed: u64,
+    has_roster: bool,
+    has_blocks: bool,
+    seen_bookmarks: u64,
+    pub interest: Option<Interest>,
+    /// The senders of directed presence to the client.
+    pub shown: Vec<Jid>,
+}
+
+/// The serialized form of [`Outgoing`].
+#[derive(Debug, Serialize, Deserialize)]
+struct Stanza {
+    text: String,
+    is_addressed: bool,
+    is_archived: bool,
+}
+
+/// The serialized form of [`Item`].
+#[derive(Debug, Serialize, Deserialize)]
+enum Waiting {
+    Stanza(Stanza),
+    History(Vec<u64>),
+    Waited(Vec<u64>),
+}
+
+impl From<&Outgoing> for Stanza {
+    fn from(one: &Outgoing) -> Self {
+        Self {
+            text: one.stanza.as_str().to_owned(),
+            is_addressed: one.is_addressed,
+            is_archived: one.is_archived,
+        }
+    }
+}
+
+impl From<Stanza> for Outgoing {
+    fn from(one: Stanza) -> Self {
+        Self {
+            stanza: Arc::new(StanzaText::of_node(one.text)),
+            is_addressed: one.is_addressed,
+            is_archived: one.is_archived,
+        }
+    }
+}
+
+impl From<Waiting> for Item {
+    fn from(waiting: Waiting) -> Self {
+        match waiting {
+            Waiting::Stanza(one) => Self::Stanza(one.into()),
+            Waiting::History(messages) => Self::History(messages),
+            Waiting::Waited(messages) => Self::Waited(messages),
+        }
+    }
+}
+
+impl Record {
+    /// Captures a session's state. Its client receives nothing more from this node.
+    pub async fn pack(session: &Session, progress: &mut Progress) -> Result<Self, StreamError> {
+        progress.wake();
+        let client = &session.client;
+        let mut waiting = Vec::new();
+        let items = progress.backlog.take().into_iter();
+        for item in items.chain(client.outbox.pack()) {
+            match item {
+                Item::Stanza(one) => waiting.push(Waiting::Stanza((&one).into())),
+                Item::List(list) => {
+                    let list = list.take(WAITING_MAX + 1);
+                    waiting.extend(list.map(|one| Waiting::Stanza((&one).into())));
+                }
+                Item::History(messages) => waiting.push(Waiting::History(messages)),
+                Item::Waited(messages) => waiting.push(Waiting::Waited(messages)),
+                Item::Notification(one) => {
+                    let written = session.notification(one).await?;
+                    waiting.extend(written.map(|one| Waiting::Stanza((&one).into())));
+                }
+            }
+            if waiting.len() > WAITING_MAX {
+                return Err(StreamCondition::ResourceConstraint.into());
+            }
+        }
+        let handled = progress.handled();
+        let management = progress.management.as_mut();
+        let management = management.ok_or(StreamCondition::InternalServerError)?;
+        Ok(Self {
+            handled,
+            counts: management.counts(),
+            unacked: management.unacked().map(Into::into).collect(),
+            waiting,
+            confirmed: client.confirmed(),
+            has_roster: client.has_roster.load(Ordering::SeqCst),
+            has_blocks: client.has_blocks.load(Ordering::SeqCst),
+            seen_bookmarks: client.seen_bookmarks.load(Ordering::Relaxed),
+            interest: None,
+            shown: Vec::new(),
+        })
+    }
+
+    /// Encodes the record: a format byte, then the content in that format. `None` if it is too
+    /// large.
+    pub fn encode(&self, format: u8) -> Option<Vec<u8>> {
+        let bytes = formats::within(format, || postcard::to_extend(self, vec![format]));
+        bytes.ok().filter(|bytes| bytes.len() <= BYTES_MAX)
+    }
+
+    pub fn decode(bytes: &[u8]) -> Option<Self> {
+        let (format, content) = bytes.split_first()?;
+        formats::within(*format, || postcard::from_bytes(content)).ok()
+    }
+
+    /// Restores the session's state on the new node.
+    pub fn unpack(self, client: &Client) -> Progress {
+        client.confirm(self.confirmed);
+        client.has_roster.store(self.has_roster, Ordering::SeqCst);
+        client.has_blocks.store(self.has_blocks, Ordering::SeqCst);
+        let seen = self.seen_bookmarks;
+        client.seen_bookmarks.store(seen, Ordering::Relaxed);
+        let unacked = self.unacked.into_iter().map(Into::into);
+        let management = StreamManagement::resumed(self.counts, unacked.collect());
+        let mut progress = Progress {
+            received: self.handled,
+            management: Some(Box::new(management)),
+            ..Progress::default()
+        };
+        let waiting = self.waiting.into_iter().map(Into::into);
+        progress.backlog.add(waiting.collect());
+        progress
+    }
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use crate::session::clients::Clients;
+
+    #[test]
+    fn a_client_goes_on_where_it_was() {
+        let stanza = |text: &str, is_archived| Stanza {
+            text: text.to_owned(),
+            is_addressed: false,
+            is_archived,
+        };
+        let record = Record {
+            handled: 9,
+            counts: Counts { base: 2, acked: 5 },
+            unacked: vec![stanza("<message id='1'/>", true), stanza("<iq/>", false)],
+            waiting: vec![
+                Waiting::Stanza(stanza("<presence/>", false)),
+                Waiting::Waited(vec![7]),
+            ],
+            confirmed: 3,
+            has_roster: true,
+            has_blocks: false,
+            seen_bookmarks: 4,
+            interest: None,
+            shown: vec![Jid::parse("bob@example.org/pc").unwrap()],
+        };
+        let bytes = record.encode(formats::NEWEST).unwrap();
+        let clients = Arc::new(Clients::default());
+        let client = clients.add();
+        let mut progress = Record::decode(&bytes).unwrap().unpack(&client);
+        assert_eq!((progress.handled(), client.confirmed()), (9, 3));
+        assert!(client.has_roster.load(Ordering::SeqCst));
+        assert_eq!(progress.backlog.take().len(), 2);
+        let management = progress.management.as_mut().unwrap();
+        assert!(management.is_resumable);
+        assert_eq!(management.count(9), "7");
+        assert_eq!(
+            management.acknowledge(6),
+            Ok(1),
+            "the first one is a message"
+        );
+        let left: Vec<_> = management
+            .unacked()
+            .map(|one| one.stanza.as_str())
+            .collect();
+        assert_eq!(left, ["<iq/>"]);
+        assert!(Record::decode(&[]).is_none());
+    }
+}

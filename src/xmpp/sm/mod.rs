@@ -1,0 +1,287 @@
+//! Stream management state (XEP-0198): acknowledgement counters, the unacknowledged queue and
+//! resumption ids.
+
+pub(crate) mod handover;
+pub(crate) mod resumption;
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use hearth_xml::ns;
+use hearth_xml::{Element, StreamCondition, StreamError};
+use serde::{Deserialize, Serialize};
+
+use super::delivery::outbox::Outgoing;
+
+/// The maximum number of unacknowledged stanzas.
+const UNACKED_MAX: usize = 2_000;
+/// The maximum size of the unacknowledged stanzas, in bytes.
+const BYTES_MAX: usize = 2 << 20;
+
+/// The counters of a stream, as they are handed over to another node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counts {
+    /// See [`StreamManagement::base`].
+    pub base: u64,
+    /// See [`StreamManagement::acked`].
+    pub acked: u32,
+}
+
+/// The state of a stream on which the client has enabled acknowledgements.
+#[derive(Debug)]
+pub struct StreamManagement {
+    /// How many stanzas the client had sent before it enabled stream management.
+    base: u64,
+    pub is_resumable: bool,
+    /// The unacknowledged stanzas, oldest first.
+    unacked: VecDeque<Outgoing>,
+    bytes: usize,
+    /// How many stanzas the client has acknowledged.
+    acked: u32,
+    /// Whether an `<r/>` is outstanding.
+    is_asked: bool,
+}
+
+impl StreamManagement {
+    /// Handles `<enable/>`. `base` is how many stanzas the client has sent so far.
+    pub fn enable(request: &Element, base: u64) -> Self {
+        let resume = request.attr("resume");
+        Self {
+            base,
+            is_resumable: matches!(resume, Some("true" | "1")),
+            unacked: VecDeque::new(),
+            bytes: 0,
+            acked: 0,
+            is_asked: false,
+        }
+    }
+
+    /// The `<enabled/>` response for the session with this serial, which stays resumable for
+    /// `detach_timeout`.
+    pub fn enabled(&self, serial: u64, sleep: Duration) -> Element {
+        let enabled = Element::new("enabled", ns::SM);
+        if !self.is_resumable {
+            return enabled;
+        }
+        enabled
+            .with_attr("id", self.id(serial).to_string())
+            .with_attr("resume", "true")
+            .with_attr("max", sleep.as_secs().to_string())
+    }
+
+    pub fn counts(&self) -> Counts {
+        Counts {
+            base: self.base,
+            acked: self.acked,
+        }
+    }
+
+    /// Restores a stream that was handed over from another node, with its unacknowledged stanzas.
+    pub fn resumed(counts: Counts, unacked: VecDeque<Outgoing>) -> Self {
+        Self {
+            base: counts.base,
+            is_resumable: true,
+            bytes: unacked.iter().map(|one| one.stanza.size()).sum(),
+            unacked,
+            acked: counts.acked,
+            is_asked: false,
+        }
+    }
+
+    /// The id by which the client can resume the session with this serial.
+    pub fn id(&self, serial: u64) -> ResumptionId {
+        let base = self.base;
+        ResumptionId { serial, base }
+    }
+
+    /// The `h` value for the client once its first `handled` stanzas have been handled.
+    pub fn count(&self, handled: u64) -> String {
+        count(handled, self.base).to_string()
+    }
+
+    /// Retains a stanza until the client acknowledges it. The largest one does not count towards
+    /// the byte limit, so that a single response, such as a long roster, can have any size.
+    ///
+    /// # Errors
+    /// Too many stanzas or bytes are unacknowledged.
+    pub fn sent(&mut self, outgoing: Outgoing) -> Result<(), StreamError> {
+        self.bytes += outgoing.stanza.size();
+        self.unacked.push_back(outgoing);
+        let largest = || self.unacked.iter().map(|one| one.stanza.size()).max();
+        let fits =
+            self.bytes <= BYTES_MAX || self.bytes - largest().unwrap_or_default() <= BYTES_MAX;
+        if self.unacked.len() <= UNACKED_MAX && fits {
+            return Ok(());
+        }
+        let error = StreamError::new(StreamCondition::ResourceConstraint);
+        Err(error.with_text("the client acknowledges nothing"))
+    }
+
+    /// Whether the unacknowledged queue is less than half full.
+    pub fn has_room(&self) -> bool {
+        self.unacked.len() < UNACKED_MAX / 2 && self.bytes < BYTES_MAX / 2
+    }
+
+    /// Whether to send an `<r/>` now. If so, marks it as outstanding.
+    pub fn asks(&mut self) -> bool {
+        let asks = !self.is_asked && !self.unacked.is_empty();
+        self.is_asked |= asks;
+        asks
+    }
+
+    /// Handles the client's acknowledgement of `received` stanzas. Returns how many of the newly
+    /// acknowledged ones are archived messages.
+    ///
+    /// # Errors
+    /// The client acknowledges more stanzas than were sent.
+    pub fn acknowledge(&mut self, received: u32) -> Result<u64, StreamError> {
+        let news = received.wrapping_sub(self.acked) as usize;
+        if news > self.unacked.len() {
+            let unacked = u32::try_from(self.unacked.len()).unwrap_or(u32::MAX);
+            let detail = Element::new("handled-count-too-high", ns::SM)
+                .with_attr("h", received.to_string())
+                .with_attr("send-count", self.acked.wrapping_add(unacked).to_string());
+            let error = StreamError::new(StreamCondition::UndefinedCondition).with_detail(detail);
+            return Err(error.with_text("more stanzas are acknowledged than were sent"));
+        }
+        self.acked = received;
+        self.is_asked = false;
+        let acked = self.unacked.drain(..news);
+        let (mut archived, mut bytes) = (0, 0);
+        for one in acked {
+            archived += u64::from(one.is_archived);
+            bytes += one.stanza.size();
+        }
+        self.bytes -= bytes;
+        Ok(archived)
+    }
+
+    /// The stanzas to resend on a new connection.
+    pub fn unacked(&mut self) -> impl Iterator<Item = &Outgoing> {
+        self.is_asked = false;
+        self.unacked.iter()
+    }
+}
+
+fn count(handled: u64, base: u64) -> u32 {
+    // The protocol's counter has 32 bits and wraps around (XEP-0198 §4).
+    #[allow(clippy::cast_possible_truncation)]
+    let count = handled.saturating_sub(base) as u32;
+    count
+}
+
+/// Identifies a resumable session. It is not a secret, because the client must authenticate as the
+/// same user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ResumptionId {
+    pub serial: u64,
+    /// See [`StreamManagement::base`].
+    base: u64,
+}
+
+impl std::fmt::Display for ResumptionId {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-{}", self.serial, self.base)
+    }
+}
+
+impl ResumptionId {
+    pub fn parse(text: &str) -> Option<Self> {
+        let (serial, base) = text.split_once('-')?;
+        Some(Self {
+            serial: serial.parse().ok()?,
+            base: base.parse().ok()?,
+        })
+    }
+
+    /// The `<failed/>` for a session that has ended, with the count of its handled stanzas if that
+    /// is known.
+    pub fn failed(self, handled: Option<u64>) -> Element {
+        let count = handled.map(|handled| count(handled, self.base).to_string());
+        failed("item-not-found").with_optional_attr("h", count)
+    }
+}
+
+/// A `<failed/>` element with this condition.
+pub fn failed(condition: &'static str) -> Element {
+    Element::new("failed", ns::SM).with_child(Element::new(condition, ns::STANZA_ERRORS))
+}
+
+#[cfg(test)]
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use std::sync::Arc;
+
+    use hearth_xml::StanzaText;
+
+    use super::*;
+
+    fn stanza(is_archived: bool) -> Outgoing {
+        let text = Arc::new(StanzaText::new(Element::new("message", ns::CLIENT)));
+        match is_archived {
+            true => Outgoing::archived(text),
+            false => Outgoing::new(text),
+        }
+    }
+
+    fn enabled(base: u64) -> StreamManagement {
+        let request = Element::new("enable", ns::SM).with_attr("resume", "true");
+        StreamManagement::enable(&request, base)
+    }
+
+    #[test]
+    fn what_is_acknowledged_is_forgotten() {
+        let mut management = enabled(0);
+        for is_archived in [true, false, true] {
+            management.sent(stanza(is_archived)).unwrap();
+        }
+        assert!(management.asks() && !management.asks());
+        assert_eq!(management.acknowledge(2), Ok(1));
+        assert_eq!(management.unacked().count(), 1);
+        assert!(management.acknowledge(4).is_err());
+        assert_eq!(management.acknowledge(3), Ok(1));
+        assert!(!management.asks());
+    }
+
+    #[test]
+    fn the_count_begins_when_it_is_enabled_and_again_at_its_end() {
+        assert_eq!(enabled(7).count(9), "2");
+        assert_eq!(enabled(0).count(1 << 32), "0");
+        let mut management = enabled(0);
+        management.acked = u32::MAX;
+        management.sent(stanza(true)).unwrap();
+        assert_eq!(management.acknowledge(0), Ok(1));
+    }
+
+    #[test]
+    fn a_client_that_acknowledges_nothing_loses_its_session() {
+        let mut management = enabled(0);
+        for _ in 0..UNACKED_MAX {
+            management.sent(stanza(false)).unwrap();
+        }
+        assert!(management.sent(stanza(false)).is_err());
+    }
+
+    #[test]
+    fn one_answer_may_be_large() {
+        let large = || {
+            let text = "x".repeat(BYTES_MAX + 1);
+            let roster = Element::new("iq", ns::CLIENT).with_text(text);
+            Outgoing::new(Arc::new(StanzaText::new(roster)))
+        };
+        let mut management = enabled(0);
+        management.sent(large()).unwrap();
+        management.sent(stanza(true)).unwrap();
+        assert!(!management.has_room());
+        assert!(management.sent(large()).is_err());
+    }
+
+    #[test]
+    fn an_id_names_the_session_and_the_count() {
+        let id = ResumptionId { serial: 5, base: 2 };
+        assert_eq!(ResumptionId::parse(&id.to_string()), Some(id));
+        assert_eq!(ResumptionId::parse("5"), None);
+        assert_eq!(id.failed(Some(6)).attr("h"), Some("4"));
+        assert_eq!(id.failed(None).attr("h"), None);
+    }
+}

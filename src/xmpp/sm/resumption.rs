@@ -1,0 +1,244 @@
+//! The session's side of stream management (XEP-0198): acknowledgements, detaching and resumption.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use hearth_base::clock::Timestamp;
+use hearth_base::jid::Localpart;
+use hearth_service::properties;
+use hearth_state::State;
+use hearth_state::sessions::Activity;
+use hearth_xml::ns;
+use hearth_xml::{Element, StreamCondition, StreamError};
+use tokio::time::sleep;
+
+use super::{ResumptionId, failed};
+use crate::connection::channel::{Channel, Stop};
+use crate::connection::negotiation::{Negotiation, cut_off};
+use crate::connection::{Connection, Resumption};
+use crate::csi::Held;
+use crate::session::Session;
+use crate::session::clients::Client;
+use crate::session::progress::Progress;
+
+/// The minimum time for which a detached session stays resumable after moving to this node.
+const LEAST_SLEEP: Duration = Duration::from_secs(5);
+/// How many times to look up a session that keeps moving.
+const ATTEMPTS: usize = 3;
+
+/// A session and how many stanzas its client has received, or the `<failed/>` element.
+type Found = Result<(Arc<Client>, u32), Element>;
+
+impl Session {
+    /// Handles a stream management element.
+    pub fn manage(
+        &self,
+        channel: &mut Channel,
+        progress: &mut Progress,
+        request: &Element,
+    ) -> Result<(), StreamError> {
+        match (request.name(), &mut progress.management) {
+            ("enable", None) => {
+                let sleep = sleep_time(&self.service().local());
+                channel.put(&progress.enable(request, self.serial, sleep));
+            }
+            ("r", Some(_)) => self.acknowledge(channel, progress),
+            ("a", Some(management)) => {
+                let received = request.attr("h").and_then(|count| count.parse().ok());
+                let received = received.ok_or(StreamCondition::BadFormat)?;
+                self.client.confirm(management.acknowledge(received)?);
+            }
+            ("enable" | "resume", _) => channel.put(&failed("unexpected-request")),
+            _ => return Err(StreamCondition::UnsupportedStanzaType.into()),
+        }
+        Ok(())
+    }
+
+    /// Acknowledges the client's handled stanzas.
+    pub fn acknowledge(&self, channel: &mut Channel, progress: &Progress) {
+        if let Some(management) = &progress.management {
+            let count = management.count(progress.handled());
+            channel.put(&Element::new("a", ns::SM).with_attr("h", count));
+        }
+    }
+
+    /// Waits for a disconnected client to resume. The error is the reason why the wait ended
+    /// without that.
+    pub async fn wait_for_client(&self, progress: &mut Progress) -> Result<Box<Resumption>, Stop> {
+        if self.client.ended.get().is_some() || !progress.is_resumable() {
+            return Err(Stop::Lost);
+        }
+        if self.server.is_stopping() {
+            return Err(Stop::Leaving);
+        }
+        let (service, outbox) = (self.service(), &self.client.outbox);
+        let time = self.fall_asleep().await.ok_or(Stop::Lost)?;
+        let finished = self.finish_messages(progress).await;
+        finished.map_err(|_| Stop::Lost)?;
+        // Defer presence, which may change many times before the client is back.
+        let held = || Held::new(&service.local()).into();
+        progress.held.get_or_insert_with(held);
+        let mut over = std::pin::pin!(sleep(time));
+        loop {
+            tokio::select! {
+                biased;
+                stop = outbox.ended() => return Err(match stop {
+                    Stop::Error(_) => Stop::Lost, // no connection to send the error on
+                    stop => stop,
+                }),
+                resumption = outbox.resumed() => return Ok(resumption),
+                items = outbox.items(), if progress.backlog.is_empty() => {
+                    progress.backlog.add(items);
+                    self.write(None, progress).await.map_err(|_| Stop::Lost)?;
+                }
+                () = &mut over => return Err(Stop::Lost),
+            }
+        }
+    }
+
+    /// Marks the session as detached. Returns how long it stays resumable, or `None` if it has
+    /// ended.
+    async fn fall_asleep(&self) -> Option<Duration> {
+        let service = self.service();
+        let time = sleep_time(&service.local());
+        // A session that has moved here from another node is already detached.
+        let state = service.local();
+        let session = state.sessions.get(&self.jid)?;
+        if session.node != service.parts.node {
+            return Some(time); // it is moving to another node
+        }
+        let Some(since) = session.detached else {
+            // An eviction passes on what the log has as unacknowledged, so the log must be up to date.
+            let confirmed = self.client.confirmed();
+            if !session.deliveries.confirmed(confirmed).is_empty() {
+                let activity = Activity {
+                    jid: self.jid.clone(),
+                    serial: self.serial,
+                    active: session.active,
+                    confirmed,
+                };
+                service.touch_sessions(vec![activity]).await.ok()?;
+            }
+            let detach = service.detach_session(self.jid.clone(), self.serial);
+            return detach.await.is_ok().then_some(time);
+        };
+        let asleep = Timestamp::now().millis().saturating_sub(since.millis());
+        let asleep = Duration::from_millis(asleep.try_into().unwrap_or(0));
+        Some(time.saturating_sub(asleep).max(LEAST_SLEEP))
+    }
+
+    /// Resumes the session on a new connection, and resends the unacknowledged stanzas.
+    pub async fn resume(
+        &self,
+        connection: &mut Connection,
+        progress: &mut Progress,
+        received: u32,
+    ) -> Result<(), StreamError> {
+        // In-flight messages must count as handled, or the client would resend them.
+        let finished = self.finish_messages(progress).await;
+        finished.map_err(|_| StreamCondition::InternalServerError)?;
+        let handled = progress.handled();
+        let Some(management) = &mut progress.management else {
+            return Err(StreamCondition::InternalServerError.into());
+        };
+        self.client.confirm(management.acknowledge(received)?);
+        let resumed = Element::new("resumed", ns::SM)
+            .with_attr("previd", management.id(self.serial).to_string())
+            .with_attr("h", management.count(handled));
+        connection.channel.put(&resumed);
+        let own = self.jid.to_string();
+        for one in management.unacked() {
+            let to = one.is_addressed.then_some(&*own);
+            connection.channel.put_stanza(&one.stanza, to);
+        }
+        // A resumed client is active until it says otherwise (XEP-0352 §5.2).
+        progress.wake();
+        let (address, is_secure) = (connection.address, connection.is_secure);
+        let resume =
+            self.service()
+                .resume_session(self.jid.clone(), self.serial, address, is_secure);
+        let resumed = resume.await;
+        resumed.map_err(|_| StreamCondition::ResourceConstraint.into())
+    }
+}
+
+impl Negotiation<'_> {
+    /// Finds the session that a client wants to resume, and takes it over if it is on another node.
+    /// After a failure the client can bind a resource. A node without quorum closes the stream
+    /// instead, so that the client tries another node.
+    pub async fn find_session(
+        &self,
+        user: &Localpart,
+        request: &Element,
+    ) -> Result<Found, StreamError> {
+        tokio::select! {
+            biased;
+            () = self.server.service.lease().lost() => Err(cut_off()),
+            found = self.look_for_session(user, request) => found,
+        }
+    }
+
+    async fn look_for_session(
+        &self,
+        user: &Localpart,
+        request: &Element,
+    ) -> Result<Found, StreamError> {
+        let id = request.attr("previd").and_then(ResumptionId::parse);
+        let received = request.attr("h").and_then(|count| count.parse().ok());
+        let (Some(id), Some(received)) = (id, received) else {
+            return Ok(Err(failed("item-not-found")));
+        };
+        let service = &self.server.service;
+        // The session may move during the lookup.
+        for _ in 0..ATTEMPTS {
+            let state = service.read().await.map_err(|_| cut_off())?;
+            let mut sessions = state.sessions.of(user);
+            let Some(session) = sessions.find(|session| session.serial == id.serial) else {
+                break;
+            };
+            let client = self.server.clients.get(session.stream);
+            if let Some(client) = client.filter(|client| client.has(session)) {
+                return Ok(Ok((client, received)));
+            }
+            if let Some(client) = self.server.take_over(session).await {
+                return Ok(Ok((client, received)));
+            }
+        }
+        self.end_lost(user, id.serial).await;
+        let state = service.local();
+        Ok(Err(id.failed(state.sessions.last_message(user, id.serial))))
+    }
+
+    /// Ends a session that cannot be taken over, because its node runs an older release or does not
+    /// respond. After that none of its messages can reach the log, so their count is exact.
+    async fn end_lost(&self, user: &Localpart, serial: u64) {
+        let service = &self.server.service;
+        let state = service.local();
+        let mut sessions = state.sessions.of(user);
+        let Some(session) = sessions.find(|session| session.serial == serial) else {
+            return;
+        };
+        service.replace_session(session).await;
+        let last = Activity {
+            jid: session.jid.clone(),
+            serial,
+            active: session.active,
+            confirmed: 0,
+        };
+        service.close_session(last, false).await;
+    }
+}
+
+/// How long a detached session stays resumable.
+pub fn sleep_time(state: &State) -> Duration {
+    Duration::from_millis(properties::DETACH_TIMEOUT.get(state))
+}
+
+/// Passes the connection to the session, or closes it if the session has ended in the meantime.
+pub async fn hand_over(client: &Client, resumption: Box<Resumption>) {
+    if let Err(mut refused) = client.outbox.resume(resumption) {
+        let error = StreamError::new(StreamCondition::Reset);
+        let stop = Stop::Error(error.with_text("the session has just ended"));
+        refused.connection.channel.close(&stop).await;
+    }
+}
