@@ -17,8 +17,8 @@ PYTEST := $(CLIENTS)/bin/python -B -m pytest -p no:cacheprovider
 NEXTEST := $(shell $(CARGO) nextest --version >/dev/null 2>&1 && echo yes)
 RUN_TESTS := $(if $(NEXTEST),$(CARGO) nextest run,$(CARGO) test --no-fail-fast)
 
-# `make proto` alone needs the generator of the code between nodes.
-PACKAGES := --package hearth --package cluster-tests --locked
+# Only `make proto` needs the protobuf code generator.
+PACKAGES := --workspace --exclude generate-proto --locked
 
 # Every target with a description is a command, not a file.
 .PHONY: $(shell awk -F: '/^[a-z-]+:.*## / { print $$1 }' $(firstword $(MAKEFILE_LIST)))
